@@ -74,6 +74,7 @@ class Cursor {
   #valueFormat;
   #chunkEntries = FIRST_CHUNK_ENTRIES;
   #inTransaction;
+  #onRead;
   #entriesRead = 0;
   #keys;
   #values;
@@ -81,13 +82,14 @@ class Cursor {
   #position = 0;
   #isLast = false;
 
-  // `options` are those of abstract-level's _iterator(), and `inTransaction`. With a `query`, it
-  // has no bounds.
+  // `options` are those of abstract-level's _iterator(), `inTransaction`, and `onRead`, which gets
+  // the promise of each native call. With a `query`, it has no bounds.
   constructor(source, options, query, synchronous = false) {
     this.#query = query;
     this.#bounds = boundsOf(options);
     this.#reverse = Boolean(options.reverse);
     this.#inTransaction = options.inTransaction;
+    this.#onRead = options.onRead;
     this.#signal = options.signal;
     this.#keyFormat = formatOf(options.keys, options.keyEncoding);
     this.#valueFormat = formatOf(options.values, options.valueEncoding);
@@ -122,7 +124,9 @@ class Cursor {
   // Reads about `wanted` entries, and at most `limit`.
   async read(wanted, limit) {
     const size = this.#nextSize(wanted, limit);
-    const chunk = await native.read(this.#handle, size, this.#keyFormat, this.#valueFormat);
+    const reading = native.read(this.#handle, size, this.#keyFormat, this.#valueFormat);
+    this.#onRead?.(reading);
+    const chunk = await reading;
     throwIfAborted(this.#signal);
     this.#accept(chunk);
   }
@@ -152,7 +156,9 @@ class Cursor {
   release(synchronous) {
     this.#stopWatching();
     this.#keys = this.#values = undefined;
-    return native.releaseReader(this.#handle, synchronous);
+    const released = native.releaseReader(this.#handle, synchronous);
+    if (released) this.#onRead?.(released);
+    return released;
   }
 
   #nextSize(wanted, limit) {

@@ -12,7 +12,7 @@ const { Snapshot, kDatabase, kHandle, kWatch, requireOpen, whenOpen } = require(
 const { hasDefinition, indexOptionsOf } = require("./query");
 const { Retries } = require("./retries");
 const { Store, encodeKey, methodsOf } = require("./store");
-const { Transaction, kEndedByCaller } = require("./transaction");
+const { Transaction, kAwaitCalls, kEndedByCaller } = require("./transaction");
 const { DatabaseWatch } = require("./watch");
 
 // Compression in include/ashlar/options.h. The booleans are classic-level's.
@@ -234,6 +234,7 @@ class AshlarLevel extends Store {
     const transaction = await this.#beginAfter(conflicts, settings);
     try {
       const result = await transaction[kWatch].runBody(body, transaction);
+      await transaction[kAwaitCalls]();
       // Closing the database also ends the transaction, and then commit() must fail.
       if (!transaction[kEndedByCaller]) await transaction.commit();
       return result;

@@ -11,10 +11,14 @@ import {
   AbstractHasOptions,
   AbstractIterator,
   AbstractIteratorOptions,
+  AbstractKeyIterator,
+  AbstractKeyIteratorOptions,
   AbstractLevel,
   AbstractOpenOptions,
   AbstractPutOptions,
   AbstractSnapshot,
+  AbstractValueIterator,
+  AbstractValueIteratorOptions,
   Transcoder,
 } from "abstract-level";
 
@@ -23,6 +27,8 @@ export type Durability = "disk" | "process";
 export type Location = string | URL;
 /** The first bytes of the keys that a query or index covers. */
 export type Prefix = string | Uint8Array;
+/** A prefix, or options whose bounds a prefix may narrow. */
+type Range<Options> = Prefix | (Options & { prefix?: Prefix });
 /** Text such as "age > 30", or an object such as { age: { $gt: 30 } }. */
 export type Filter = string | object;
 /** A merge patch, or operators such as { $inc: { visits: 1 } }. */
@@ -277,7 +283,16 @@ declare class Store<KDefault, VDefault>
     options: BatchOptions<K, V>): Promise<void>;
   batch(): ChainedBatch<typeof this, KDefault, VDefault>;
   clear(): Promise<void>;
-  clear<K = KDefault>(options: AbstractClearOptions<K> & WriteOptions): Promise<void>;
+  clear<K = KDefault>(options: Range<AbstractClearOptions<K> & WriteOptions>): Promise<void>;
+  iterator(): AbstractIterator<typeof this, KDefault, VDefault>;
+  iterator<K = KDefault, V = VDefault>(options: Range<AbstractIteratorOptions<K, V>>):
+    AbstractIterator<typeof this, K, V>;
+  keys(): AbstractKeyIterator<typeof this, KDefault>;
+  keys<K = KDefault>(options: Range<AbstractKeyIteratorOptions<K>>):
+    AbstractKeyIterator<typeof this, K>;
+  values(): AbstractValueIterator<typeof this, KDefault, VDefault>;
+  values<K = KDefault, V = VDefault>(options: Range<AbstractValueIteratorOptions<K, V>>):
+    AbstractValueIterator<typeof this, K, V>;
 
   /** These block the thread while they wait for the disk, as getSync() does. */
   putSync(key: KDefault, value: VDefault): void;
@@ -285,7 +300,7 @@ declare class Store<KDefault, VDefault>
   delSync(key: KDefault): void;
   delSync<K = KDefault>(key: K, options: DelOptions<K>): void;
   entriesSync<K = KDefault, V = VDefault>(
-    options?: Omit<AbstractIteratorOptions<K, V>, "signal">): IterableIterator<[K, V]>;
+    options?: Range<Omit<AbstractIteratorOptions<K, V>, "signal">>): IterableIterator<[K, V]>;
 
   /** Milliseconds left; Infinity if the key never expires, undefined if there is no such key. */
   ttl<K = KDefault>(key: K, options?: AbstractHasOptions<K>): Promise<number | undefined>;

@@ -7,6 +7,7 @@ const native = require("./native");
 const { failure, invalid, onDisk, ttlOf } = require("./arguments");
 const { BufferView, Cursor, boundsOf } = require("./cursor");
 const { EntryIterator, KeyIterator, ValueIterator } = require("./iterators");
+const { takingPrefixes } = require("./prefixes");
 const { Query } = require("./query");
 
 // The native handle of a database, transaction or snapshot.
@@ -97,7 +98,7 @@ class ChainedBatch extends AbstractChainedBatch {
   }
 }
 
-class Level extends AbstractLevel {
+class Level extends takingPrefixes(AbstractLevel) {
   constructor(manifest, options) {
     super({
       encodings: { buffer: true, utf8: true, view: true },
@@ -160,7 +161,8 @@ class Level extends AbstractLevel {
 
   #cursor(options, query) {
     const inTransaction = this[kDatabase] !== this;
-    return new Cursor(sourceOf(this, options), { ...options, inTransaction }, query);
+    const onRead = inTransaction ? (read) => this[kWatch].noteRead(read) : undefined;
+    return new Cursor(sourceOf(this, options), { ...options, inTransaction, onRead }, query);
   }
 
   _iterator(options) {

@@ -110,7 +110,8 @@ export function update(source: Handle, onDisk: OnDisk, key: Bytes, update: strin
 export function getCollection(source: Handle, key: Bytes, asText: boolean): Promise<
   { type: 1 | 2 | 3 | 4; elements: { member: Bytes; value: Bytes; score: number }[] } | undefined>;
 export function ttl(source: Handle, key: Bytes): Promise<number | undefined>;
-export function expire(source: Handle, onDisk: OnDisk, key: Bytes, time: number): Promise<boolean>;
+export function expire(source: Handle, onDisk: OnDisk, key: Bytes, time: number,
+  isFromNow: boolean): Promise<boolean>;
 export function persist(source: Handle, onDisk: OnDisk, key: Bytes): Promise<boolean>;
 
 // native/query_calls.cc

@@ -32,6 +32,20 @@ function warnIfNumericText(given, form) {
     "Store and compare numbers, or JSON.rawJSON(digits).", { code: "ASHLAR_COMPARISON" });
 }
 
+// Object.entries() skips symbols, such as Sequelize's operators, and what a prototype has.
+function requireVisibleMembers(object) {
+  const isEnumerable = (name) => Object.prototype.propertyIsEnumerable.call(object, name);
+  const symbol = Object.getOwnPropertySymbols(object).find(isEnumerable);
+  if (symbol) throw invalid(`a filter cannot have the key ${String(symbol)}; write $or, $gt and so on`);
+  const prototype = Object.getPrototypeOf(object);
+  if (prototype === null || prototype === Object.prototype) return;
+  const isCondition = ([name, member]) => name !== "__proto__" && (member.enumerable || member.get);
+  const inherits = Object.entries(Object.getOwnPropertyDescriptors(prototype)).some(isCondition);
+  if (inherits && Object.keys(object).length === 0) {
+    throw invalid("a filter's conditions must be its own properties, not getters or inherited ones");
+  }
+}
+
 // Unlike JSON.stringify, this refuses what JSON cannot express. Dropping the member of
 // { id: undefined } would make a filter match every document.
 function toJson(given, isFilter, depth, isOrdered = false) {
@@ -56,6 +70,7 @@ function toJson(given, isFilter, depth, isOrdered = false) {
     const shown = typeof value === "number" || value === undefined ? value : tag;
     throw invalid(`a filter or update cannot contain ${shown}`);
   }
+  if (isFilter) requireVisibleMembers(value);
   const members = Object.entries(value).map(([name, item]) => {
     const isPattern = name === "$regex" && types.isRegExp(item);
     return `${JSON.stringify(name)}:${isPattern ? patternOf(item) : nested(item, name)}`;

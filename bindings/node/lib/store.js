@@ -8,6 +8,7 @@ const { failure, invalid, onDisk, text, textOrBytes, ttlOf } = require("./argume
 const { throwIfAborted, watchSignal } = require("./cursor");
 const { SyncIterator } = require("./iterators");
 const { Level, kDatabase, kWatch, requireOpen, sourceOf, targetOf, whenOpen } = require("./level");
+const { rangeOf } = require("./prefixes");
 const { Query, groupingOf, noFilter, updateText } = require("./query");
 
 const FIND_OPTIONS = [...Query.FIND_OPTIONS, "keyEncoding", "valueEncoding"];
@@ -76,7 +77,8 @@ class Store extends Level {
   entriesSync(options) {
     requireOpen(this);
     const inTransaction = this[kDatabase] !== this;
-    return new SyncIterator(this, sourceOf(this, options), { ...options, inTransaction });
+    const range = { ...rangeOf(this, options), inTransaction };
+    return new SyncIterator(this, sourceOf(this, range), range);
   }
 
   getCollection(key, options) {
@@ -93,11 +95,12 @@ class Store extends Level {
 
   expire(key, when, options) {
     return whenOpen(this, () => {
-      const time = types.isDate(when) ? when.getTime() : Date.now() + when;
-      if (when === null || !Number.isFinite(time)) {
+      const time = types.isDate(when) ? when.getTime() : when;
+      if (!Number.isFinite(time)) {
         throw invalid("the expiry must be a Date or a number of milliseconds from now");
       }
-      return native.expire(targetOf(this), onDisk(options), encodeKey(this, key, options), time);
+      return native.expire(targetOf(this), onDisk(options), encodeKey(this, key, options), time,
+        !types.isDate(when));
     });
   }
 

@@ -5,13 +5,18 @@
 const { setImmediate: nextTurn } = require("node:timers/promises");
 const { types } = require("node:util");
 const native = require("./native");
-const { choice, knownOptions, onDisk, text, wholeNumber } = require("./arguments");
+const { choice, failure, knownOptions, onDisk, text, wholeNumber } = require("./arguments");
 const { kDatabase, kHandle, kWatch, requireOpen, whenOpen } = require("./level");
 const { Store, methodsOf } = require("./store");
 const { TransactionWatch } = require("./watch");
 
 // Set by commit() and rollback().
 const kEndedByCaller = Symbol("endedByCaller");
+const kAwaitCalls = Symbol("awaitCalls");
+// For the calls that go on after a body has returned.
+const LONGEST_WAIT_MS = 10_000;
+const READS = ["get", "getMany", "has", "hasMany", "getCollection", "ttl", "count", "countWhere",
+  "distinct", "group", "explain", "savepoint"];
 // A chained batch writes through _batch.
 const WRITES = ["put", "del", "batch", "_batch", "clear", "expire", "persist", "increment",
   "update", "updateWhere", "deleteWhere"];
@@ -27,12 +32,20 @@ class Transaction extends Store {
         return types.isPromise(result) ? this.#track(result) : result;
       };
     }
+    for (const name of READS) {
+      const read = this.prototype[name];
+      this.prototype[name] = function (...args) {
+        const result = read.apply(this, args);
+        this[kWatch].noteRead(result);
+        return result;
+      };
+    }
   }
 
   #handle;
   #settings;
   #pendingWrites = new Set();
-  #unseenWrites = []; // those that were pending when commit() was called
+  #unseenWrites; // those that were pending when the commit began, or have been called since
   #commits = false;
   #commitError;
 
@@ -72,7 +85,7 @@ class Transaction extends Store {
   async _close() {
     const byClosingDatabase = !this[kEndedByCaller] && this[kDatabase].status === "closing";
     this[kWatch].end({ commits: this.#commits, byClosingDatabase });
-    const writes = await Promise.allSettled(this.#unseenWrites);
+    const writes = await Promise.allSettled(this.#commits ? this.#unseenWrites : []);
     this.#commitError = writes.find((write) => write.status === "rejected")?.reason;
     try {
       await native.end(this.#handle, this.#commits && !this.#commitError);
@@ -82,10 +95,28 @@ class Transaction extends Store {
     this[kDatabase].detachResource(this);
   }
 
+  // A call that was not awaited, as in forEach(async …), may lead to further ones. They belong to
+  // the transaction too, and it commits only if none of their writes has failed.
+  async [kAwaitCalls]() {
+    const { pendingReads } = this[kWatch];
+    const start = performance.now();
+    while (pendingReads.size + this.#pendingWrites.size > 0 && this.status === "open") {
+      if (performance.now() - start > LONGEST_WAIT_MS) {
+        await this.rollback();
+        throw failure("ASHLAR_INVALID_ARGUMENT",
+          "The transaction was rolled back, because calls that were not awaited did not end");
+      }
+      this.#unseenWrites ??= [...this.#pendingWrites];
+      await Promise.allSettled([...pendingReads, ...this.#pendingWrites]);
+      await nextTurn();
+    }
+  }
+
   async commit() {
+    if (this[kWatch].pendingReads.size > 0) await this[kAwaitCalls]();
     requireOpen(this);
     this.#commits = true;
-    this.#unseenWrites = [...this.#pendingWrites];
+    this.#unseenWrites ??= [...this.#pendingWrites];
     this[kEndedByCaller] = true;
     await this.close();
     if (this.#commitError) throw this.#commitError;
@@ -109,6 +140,7 @@ class Transaction extends Store {
   // is refused at once stays pending for a turn of the event loop, so that commit() finds it.
   async #track(write) {
     this.#pendingWrites.add(write);
+    if (this.status === "open") this.#unseenWrites?.push(write);
     try {
       return await write;
     } catch (error) {
@@ -120,4 +152,4 @@ class Transaction extends Store {
   }
 }
 
-module.exports = { Transaction, kEndedByCaller };
+module.exports = { Transaction, kAwaitCalls, kEndedByCaller };

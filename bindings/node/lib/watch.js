@@ -42,6 +42,8 @@ class DatabaseWatch {
 }
 
 class TransactionWatch {
+  /** @type {Set<Promise<unknown>>} */
+  pendingReads = new Set();
   #database;
   #earlierWrites;
   #isReadOnly;
@@ -70,6 +72,12 @@ class TransactionWatch {
 
   noteWriteOfBody(database) {
     if (database === this.#database) this.#hasBodyWritten = true;
+  }
+
+  noteRead(read) {
+    const forget = () => this.pendingReads.delete(read);
+    this.pendingReads.add(read);
+    read.then(forget, forget);
   }
 
   noteUse() {

@@ -286,17 +286,21 @@ napi_value read_ttl(const Call& call) {
   });
 }
 
-// (source, onDisk, key, milliseconds since 1970) -> whether the key exists
+// (source, onDisk, key, milliseconds, whether they count from now and not from 1970) -> whether the
+// key exists
 napi_value expire_key(const Call& call) {
   using Clock = std::chrono::system_clock;
-  const milliseconds time(std::max<int64_t>(call[3].integer(), 0));
-  if (time >= std::chrono::duration_cast<milliseconds>(Clock::duration::max())) {
+  // JavaScript's clock may be a test's.
+  const milliseconds start = std::chrono::floor<milliseconds>(
+      call[4].boolean() ? Clock::now().time_since_epoch() : Clock::duration());
+  const milliseconds given = std::max(milliseconds(call[3].integer()), -start);
+  if (given >= std::chrono::duration_cast<milliseconds>(Clock::duration::max()) - start) {
     require(Status::invalid_argument("the expiry time is after the year 2262"));
   }
   const Source& source = call.source();
   const WriteOptions options{.durability = durability_of(call[1])};
   return source.submit(kWriteQueue, [source, options, key = engine_key(call[2]),
-                                     at = Clock::time_point(time)] {
+                                     at = Clock::time_point(start + given)] {
     return boolean_reply(found(source.transaction ? source.transaction->expire(key, at)
                                                   : source.database().expire(key, at, options)));
   });

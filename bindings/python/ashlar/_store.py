@@ -2,9 +2,7 @@
 from __future__ import annotations
 
 import enum
-import math
 import operator
-import time
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime, timedelta
 from typing import Any, Final, Generic, TypeVar, overload
@@ -195,9 +193,10 @@ class Store(Handle[K, V]):
         """Let the key expire after a duration or at a time. A time in the past deletes it."""
         if isinstance(when, timedelta):
             when = when.total_seconds()
-        # Adding a numpy.float32 with + would round the time to two minutes.
-        self._expire(key, when.timestamp() if isinstance(when, datetime)
-                     else math.fsum((time.time(), when)))
+        if isinstance(when, datetime):
+            self._expire(key, when.timestamp(), False)
+        else:
+            self._expire(key, when, True)
 
     def persist(self, key: Key) -> None:
         """Remove the key's expiry."""

@@ -235,7 +235,11 @@ Ref persist(PyObject* self, PyObject* key_object) {
 Ref expire(PyObject* self, PyObject* arguments) {
   PyObject* key_object;
   double timestamp;
-  parse(arguments, "Od", &key_object, &timestamp);
+  int is_from_now;
+  parse(arguments, "Odp", &key_object, &timestamp, &is_from_now);
+  // Python's clock may be a test's.
+  const std::chrono::duration<double> now = std::chrono::system_clock::now().time_since_epoch();
+  if (is_from_now != 0) timestamp += now.count();
   if (!(timestamp <= kLatestExpirySeconds)) {
     fail("InvalidArgumentError", "the expiry must be a time before the year 2261");
   }

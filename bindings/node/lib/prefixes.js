@@ -1,0 +1,94 @@
+// Lets the range calls of a database, transaction or sublevel take a key prefix. abstract-level
+// would ignore it, and so list or clear every key.
+"use strict";
+
+const { types } = require("node:util");
+const { AbstractSublevel } = require("abstract-level");
+const { invalid, knownOptions } = require("./arguments");
+
+const BOUNDS = ["gt", "gte", "lt", "lte"];
+const CLEAR_OPTIONS = ["prefix", ...BOUNDS, "limit", "reverse", "keyEncoding", "snapshot", "sync",
+  "durability"];
+const LAST_CODE_POINT = 0x10ffff;
+
+const isKey = (value) => typeof value === "string" || types.isUint8Array(value);
+const compare = (a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b));
+
+// The first key after all that have the prefix; undefined if there is none.
+function endOf(prefix) {
+  const isText = typeof prefix === "string";
+  const units = isText ? Array.from(prefix, (each) => each.codePointAt(0)) : Array.from(prefix);
+  while (units.at(-1) === (isText ? LAST_CODE_POINT : 0xff)) units.pop();
+  if (units.length === 0) return undefined;
+  const last = units.pop();
+  if (!isText) return Buffer.from([...units, last + 1]);
+  return String.fromCodePoint(...units, last === 0xd7ff ? 0xe000 : last + 1); // no surrogate
+}
+
+// Takes a prefix, or options that may have one. Returns options with bounds instead.
+function rangeOf(level, given) {
+  if (isKey(given)) return rangeOf(level, { prefix: given });
+  if (given?.prefix === undefined) return given;
+  const { prefix, ...range } = given;
+  const encoding = level.keyEncoding(range.keyEncoding);
+  if (!isKey(prefix) || !["utf8", "buffer", "view"].includes(encoding.commonName)) {
+    throw invalid("a prefix must be a string or bytes, and needs the keyEncoding utf8, buffer or view");
+  }
+  const start = encoding.commonName === "utf8" ? String(Buffer.from(prefix)) : Buffer.from(prefix);
+  const end = endOf(start);
+  const [lower, upper] = [range.gte ?? range.gt, range.lte ?? range.lt];
+  if (lower === undefined || compare(encoding.encode(lower), start) < 0) {
+    delete range.gt;
+    range.gte = start;
+  }
+  if (end !== undefined && (upper === undefined || compare(encoding.encode(upper), end) >= 0)) {
+    delete range.lte;
+    range.lt = end;
+  }
+  return range;
+}
+
+// Beside a bound, abstract-level passes unknown options on to listeners. Without one, they are
+// more likely a misspelt bound.
+function checkClearOptions(options) {
+  if (options === undefined || options === null) return;
+  if (Object.prototype.toString.call(options) !== "[object Object]") {
+    throw invalid("clear takes a prefix or a range, such as { gte, lt }; batch() deletes listed keys");
+  }
+  if ("prefix" in options && options.prefix === undefined) throw invalid("the prefix is undefined");
+  if (!BOUNDS.some((bound) => bound in options)) knownOptions(options, CLEAR_OPTIONS);
+}
+
+/**
+ * @template {new (...args: any[]) => import("abstract-level").AbstractLevel<any, any, any>} T
+ * @param {T} Base
+ */
+function takingPrefixes(Base) {
+  return class extends Base {
+    async clear(options) {
+      const range = rangeOf(this, options);
+      checkClearOptions(isKey(options) ? undefined : options);
+      return super.clear(range);
+    }
+
+    iterator(options) {
+      return super.iterator(rangeOf(this, options));
+    }
+
+    keys(options) {
+      return super.keys(rangeOf(this, options));
+    }
+
+    values(options) {
+      return super.values(rangeOf(this, options));
+    }
+
+    _sublevel(name, options) {
+      return new Sublevel(this, name, options);
+    }
+  };
+}
+
+class Sublevel extends takingPrefixes(AbstractSublevel) {}
+
+module.exports = { rangeOf, takingPrefixes };
