@@ -66,10 +66,11 @@ void check_changes(std::string_view bytes) {
 }
 
 // The first reply is TYPE's.
-void check(std::string_view bytes) {
+void check(std::string_view bytes, bool is_for_export) {
   redis::ReplyParser parser = parser_of(bytes);
   const auto type = parser.next(kMostBytes);
   std::optional<KeyPages> pages = KeyPages::of("k", type.ok() ? type->text : "", {}, false);
+  if (pages && is_for_export) pages = KeyPages::for_export("k", pages->type());
   while (pages) {
     std::vector<redis::ReplyValue> replies(pages->next_commands().size());
     for (redis::ReplyValue& reply : replies) {
@@ -88,7 +89,8 @@ void check(std::string_view bytes) {
 }  // namespace ashlar::redis_pages_fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  ashlar::redis_pages_fuzz::check(ashlar::fuzz_input(data, size));
+  for (const bool is_for_export : {false, true})
+    ashlar::redis_pages_fuzz::check(ashlar::fuzz_input(data, size), is_for_export);
   ashlar::redis_pages_fuzz::check_node_list(ashlar::fuzz_input(data, size));
   ashlar::redis_pages_fuzz::check_changes(ashlar::fuzz_input(data, size));
   return 0;

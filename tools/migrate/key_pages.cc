@@ -19,6 +19,8 @@ using redis::KeyType;
 constexpr uint64_t kMostPageElements = 4096;
 // For a key whose elements may be huge. Each further page may be this many times as long.
 constexpr uint64_t kFirstPageElements = 4;
+// An export holds the first pages of many collections in memory together.
+constexpr uint64_t kFirstExportedElements = 32;
 constexpr uint64_t kMaximumWholeElements = uint64_t{4} << 20;
 
 bool is_array_of_strings(const Reply& reply) {
@@ -54,6 +56,16 @@ std::optional<KeyPages> KeyPages::of(std::string name, std::string_view type_nam
   return std::nullopt;
 }
 
+KeyPages KeyPages::for_export(std::string name, KeyType type) {
+  KeyPages pages;
+  pages.name_ = std::move(name);
+  pages.type_ = type;
+  pages.is_for_export_ = true;
+  pages.count_ = kFirstExportedElements;
+  if (type == KeyType::kSortedSet) pages.cursor_ = "-inf";
+  return pages;
+}
+
 std::vector<client::Words> KeyPages::next_commands() const {
   const std::string count = std::to_string(count_);
   switch (type_) {
@@ -62,10 +74,13 @@ std::vector<client::Words> KeyPages::next_commands() const {
     case KeyType::kSet:
       return {{"SSCAN", name_, cursor_, "COUNT", count}};
     case KeyType::kSortedSet:
-      return {{"ZSCAN", name_, cursor_, "COUNT", count}};
+      if (!is_for_export_) return {{"ZSCAN", name_, cursor_, "COUNT", count}};
+      // By score, since a set need not have an index of ranks.
+      return {{"ZRANGE", name_, cursor_, "+inf", "BYSCORE", "LIMIT", std::to_string(ties_), count,
+               "WITHSCORES"}};
     case KeyType::kList:
       // Pages overlap by one element, which reveals pushes and pops before them.
-      return {{"LRANGE", name_, std::to_string(taken_ == 0 ? 0 : taken_ - 1),
+      return {{"LRANGE", name_, std::to_string(taken_ - overlap()),
                std::to_string(taken_ + count_ - 1)}};
     case KeyType::kStream:
       return {{"XRANGE", name_, to_string(last_id_.next().value_or(last_id_)), "+", "COUNT", count},
@@ -87,29 +102,58 @@ Result<KeyPages::Page> KeyPages::take(std::span<Reply> replies) {
   } else if (type_ == KeyType::kStream) {
     ASHLAR_TRY(take_stream_entries(reply, &page));
     ASHLAR_TRY(take_stream_info(replies.back(), &page));
+  } else if (type_ == KeyType::kSortedSet && is_for_export_) {
+    ASHLAR_TRY(take_members_by_score(reply, &page));
   } else {
-    ASHLAR_TRY(take_members(reply, &page));
+    ASHLAR_TRY(take_scanned_members(reply, &page));
   }
   adapt_count(page, account_for(page));
   return page;
 }
 
-Status KeyPages::take_members(Reply& reply, Page* page) {
+bool KeyPages::shorten_pages() {
+  if (count_ == 1) return false;
+  count_ = maximum_count_ = std::max<uint64_t>(1, count_ / kFirstPageElements);
+  return true;
+}
+
+client::Words KeyPages::fields_command(const char* command, const Page& page) const {
+  client::Words words = {command, name_, "FIELDS", std::to_string(page.elements.size())};
+  for (const redis::Element& field : page.elements) words.push_back(field.texts.front());
+  return words;
+}
+
+Status KeyPages::take_members(Reply& members, Page* page) {
   const std::size_t width = type_ == KeyType::kSet ? 1 : 2;
-  if (reply.items.size() != 2 || reply.items[0].text.empty() ||
-      !is_array_of_strings(reply.items[1]) || reply.items[1].items.size() % width != 0) {
-    return unexpected(next_commands()[0][0], reply);
-  }
-  std::vector<Reply>& items = reply.items[1].items;
+  std::vector<Reply>& items = members.items;
+  if (!is_array_of_strings(members) || items.size() % width != 0)
+    return unexpected(next_commands()[0][0], members);
   for (std::size_t at = 0; at < items.size(); at += width) {
     redis::Element& element = page->elements.emplace_back();
     element.texts.push_back(std::move(items[at].text));
     if (type_ == KeyType::kHash) element.texts.push_back(std::move(items[at + 1].text));
     if (type_ != KeyType::kSortedSet) continue;
     const std::optional<double> score = parse_score(items[at + 1].text);
-    if (!score) return unexpected("ZSCAN", reply);
+    if (!score) return unexpected(next_commands()[0][0], members);
     element.score = *score;
   }
+  return {};
+}
+
+Status KeyPages::take_members_by_score(Reply& reply, Page* page) {
+  ASHLAR_TRY(take_members(reply, page));
+  for (std::size_t at = 1; at < reply.items.size(); at += 2) {
+    ties_ = reply.items[at].text == cursor_ ? ties_ + 1 : 1;
+    cursor_ = std::move(reply.items[at].text);
+  }
+  if (page->elements.size() >= count_) page->outcome = Outcome::kMore;
+  return {};
+}
+
+Status KeyPages::take_scanned_members(Reply& reply, Page* page) {
+  if (reply.items.size() != 2 || reply.items[0].text.empty())
+    return unexpected(next_commands()[0][0], reply);
+  ASHLAR_TRY(take_members(reply.items[1], page));
   cursor_ = std::move(reply.items[0].text);
   if (cursor_ != "0") page->outcome = Outcome::kMore;
   return {};
@@ -117,12 +161,11 @@ Status KeyPages::take_members(Reply& reply, Page* page) {
 
 Status KeyPages::take_list_elements(Reply& reply, Page* page) {
   if (!is_array_of_strings(reply)) return unexpected("LRANGE", reply);
-  const bool overlaps = taken_ > 0;
-  if (reply.items.empty() || (overlaps && reply.items.front().text != last_list_element_)) {
+  if (reply.items.empty() || (overlap() > 0 && reply.items.front().text != last_list_element_)) {
     page->outcome = Outcome::kChanged;
     return {};
   }
-  for (Reply& item : std::span(reply.items).subspan(overlaps ? 1 : 0)) {
+  for (Reply& item : std::span(reply.items).subspan(overlap())) {
     page->elements.emplace_back().texts.push_back(std::move(item.text));
   }
   if (page->elements.size() < count_) return {};
@@ -190,8 +233,9 @@ uint64_t KeyPages::account_for(const Page& page) {
 void KeyPages::adapt_count(const Page& page, uint64_t bytes) {
   if (page.outcome != Outcome::kMore) return;
   const uint64_t fitting = kPageBytes * std::max<uint64_t>(1, page.elements.size()) / (bytes + 1);
-  count_ =
-      std::clamp<uint64_t>(fitting, 1, std::min(count_ * kFirstPageElements, kMostPageElements));
+  // The server passes all ties again for each page, so pages grow with them.
+  const uint64_t longest = std::min(maximum_count_, std::max(kMostPageElements, ties_));
+  count_ = std::clamp<uint64_t>(fitting, 1, std::min(count_ * kFirstPageElements, longest));
 }
 
 }  // namespace ashlar::tools::migrate

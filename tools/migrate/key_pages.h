@@ -35,11 +35,18 @@ class KeyPages {
   // of the key's size. With `is_whole` the first page asks for all elements, up to four million.
   static std::optional<KeyPages> of(std::string name, std::string_view type_name,
                                     std::optional<uint64_t> memory_bytes, bool is_whole);
+  // For a collection of an Ashlar server. The elements come in the type's order, and the reading
+  // goes on if the key changes. kChanged then means that there are no more elements.
+  static KeyPages for_export(std::string name, redis::KeyType type);
 
   std::vector<client::Words> next_commands() const;
   // Takes a reply to each of those commands; none is an error. A member may be in several pages.
   //   kIoError  a reply has the wrong form.
   Result<Page> take(std::span<Reply> replies);
+  // After the server has refused a page as too large. False if pages cannot be shorter.
+  bool shorten_pages();
+  // HPTTL or HPEXPIRETIME for the fields of a hash's page.
+  client::Words fields_command(const char* command, const Page& page) const;
 
   const std::string& name() const { return name_; }
   redis::KeyType type() const { return type_; }
@@ -53,7 +60,11 @@ class KeyPages {
  private:
   KeyPages() = default;
 
-  Status take_members(Reply& reply, Page* page);
+  // The number of elements by which the next page of a list overlaps the last one.
+  uint64_t overlap() const { return taken_ > 0 && !is_for_export_ ? 1 : 0; }
+  Status take_members(Reply& members, Page* page);
+  Status take_scanned_members(Reply& reply, Page* page);
+  Status take_members_by_score(Reply& reply, Page* page);
   Status take_list_elements(Reply& reply, Page* page);
   Status take_stream_entries(Reply& reply, Page* page);
   Status take_stream_info(const Reply& info, Page* page);
@@ -64,8 +75,11 @@ class KeyPages {
   std::string name_;
   redis::KeyType type_ = redis::KeyType::kString;
   bool is_json_ = false;
-  uint64_t count_ = 0;  // of elements to ask for
-  std::string cursor_ = "0";
+  bool is_for_export_ = false;
+  uint64_t count_ = 0;                         // of elements to ask for
+  uint64_t maximum_count_ = uint64_t{1} << 16;  // for the pages after the first
+  std::string cursor_ = "0";                   // of a scan, or the last score
+  uint64_t ties_ = 0;                          // the members so far that have the last score
   uint64_t taken_ = 0;  // elements
   uint64_t bytes_ = 0;
   uint64_t digest_ = 0;

@@ -215,10 +215,8 @@ Status KeyReader::read_field_deadlines(std::span<Reading> readings,
     if (readings[i].pages.type() != redis::KeyType::kHash || fields.empty() || !readings[i].copy)
       continue;
     const std::string& name = readings[i].pages.name();
-    for (const char* const command : {"HPEXPIRETIME", "HPTTL"}) {
-      commands.push_back(read_of(name, {command, name, "FIELDS", std::to_string(fields.size())}));
-      for (const redis::Element& field : fields) commands.back().words.push_back(field.texts[0]);
-    }
+    for (const char* const command : {"HPEXPIRETIME", "HPTTL"})
+      commands.push_back(read_of(name, readings[i].pages.fields_command(command, pages[i])));
     asked.push_back(i);
   }
   if (asked.empty()) return {};

@@ -2,16 +2,23 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
+#include <iterator>
 #include <numeric>
 #include <utility>
 
 #include "base/try.h"
 #include "remote/paged_cursor.h"
-#include "tools/remote/element_pages.h"
+#include "remote/server_errors.h"
+#include "tools/io/server_groups.h"
+#include "tools/migrate/key_pages.h"
+#include "tools/migrate/source_node.h"
 #include "tools/remote/remote_backend.h"
 
 namespace ashlar::tools::on_server {
 namespace {
+
+using migrate::KeyPages;
 
 // Of the keys whose details are asked for in one pipeline.
 constexpr std::size_t kChunkKeys = 1000;
@@ -22,7 +29,10 @@ struct ListedKey {
   std::string name;
   std::string value;
   redis::KeyType type = redis::KeyType::kString;
-  Reply deadlines{};  // of the fields in a hash's first page
+  uint64_t expires_at_ms = 0;
+  uint64_t size = 0;
+  std::optional<KeyPages> pages{};  // of a collection whose elements are wanted
+  KeyPages::Page page{};            // the last one that was read
 };
 
 // The strings and collections of a range, in the order of their names.
@@ -72,49 +82,99 @@ EntryRange entry_pages(Link& link, Words words) {
       remote::fetcher_of(link), remote::PagedQuery{.words = std::move(words)}));
 }
 
-// Visits one key. `replies` are those to its requests in visit_chunk().
-Result<bool> visit_listed(Link& link, int database, ListedKey& listed,
-                          std::span<const Reply> replies, Backend::Detail detail,
-                          const Backend::VisitServerKey& visit) {
-  // It may have been deleted, or replaced by another type, since it was listed.
-  if (replies[0].number == kKeyIsGone ||
-      client::error_kind(replies.back()) == client::ErrorKind::kWrongType)
-    return true;
-  for (const Reply& reply : replies) ASHLAR_TRY(link.status_of(reply));
-  const auto expires_at_ms = static_cast<uint64_t>(std::max<int64_t>(0, replies[0].number));
-  ServerKey key{{database, listed.name},
-                listed.type,
-                expires_at_ms,
-                listed.value.size(),
-                std::move(listed.value)};
-  if (listed.type == redis::KeyType::kString) return visit(key);
-  ElementPages pages(listed.name, listed.type);
-  if (detail == Backend::Detail::kElements && pages.is_gone(replies[1])) return true;
-  key.size = static_cast<uint64_t>(replies[1].number);
-  key.for_each_element = [&](const redis::VisitElement& each) {
-    return pages.read(link, replies[1], listed.deadlines, each);
-  };
-  return visit(key);
+std::vector<Request> page_requests(const KeyPages& pages) {
+  std::vector<Request> requests;
+  for (Words& words : pages.next_commands())
+    requests.push_back(migrate::read_of(pages.name(), std::move(words)));
+  return requests;
 }
 
-// `replies` are those of visit_chunk().
-Status read_deadlines(Link& link, std::span<ListedKey> chunk, std::span<const Reply> replies) {
+// Adds the expiry times of fields to the last page of each hash.
+Status read_deadlines(Link& link, std::span<ListedKey> keys) {
+  using enum client::ErrorKind;
   std::vector<Request> requests;
-  std::vector<ListedKey*> asked;
-  for (ListedKey& key : chunk) {
-    const std::size_t count = key.type == redis::KeyType::kString ? 1 : 2;
-    if (auto request = ElementPages(key.name, key.type).deadlines_request(replies[count - 1])) {
-      requests.push_back(std::move(*request));
-      asked.push_back(&key);
-    }
-    replies = replies.subspan(count);
+  std::vector<KeyPages::Page*> asked;
+  for (ListedKey& key : keys) {
+    if (key.type != redis::KeyType::kHash || !key.pages || key.page.elements.empty()) continue;
+    requests.push_back(key_read(key.pages->fields_command("HPEXPIRETIME", key.page)));
+    asked.push_back(&key.page);
   }
   if (asked.empty()) return {};
-  ASHLAR_TRY_ASSIGN(std::vector<Reply> deadlines, link.exchange(std::move(requests)));
-  if (client::error_kind(deadlines.front()) == client::ErrorKind::kNoPermission) {
+  ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, link.exchange(std::move(requests)));
+  if (client::error_kind(replies.front()) == kNoPermission)
     link.note("note: the user may not run HPEXPIRETIME, so hash fields lose their expiry times");
+  for (std::size_t i = 0; i < asked.size(); ++i) {
+    // An older release has no deadlines, and a user of that time may lack the right to ask.
+    const client::ErrorKind kind = client::error_kind(replies[i]);
+    if (kind == kUnknownCommand || kind == kNoPermission || kind == kWrongType) continue;
+    ASHLAR_TRY(link.status_of(replies[i]));
+    if (replies[i].items.size() != asked[i]->elements.size()) return remote::unexpected_reply();
+    auto field = asked[i]->elements.begin();
+    // A field that is gone by now may have had a deadline, and must not come back without it.
+    for (const Reply& time : replies[i].items) {
+      (field++)->expires_at_ms =
+          time.number == -1 ? 0 : static_cast<uint64_t>(std::max<int64_t>(time.number, 1));
+    }
   }
-  for (std::size_t i = 0; i < asked.size(); ++i) asked[i]->deadlines = std::move(deadlines[i]);
+  return {};
+}
+
+Status read_next_page(Link& link, ListedKey& key, KeyPages& pages) {
+  Result<std::vector<Reply>> replies = link.pipeline(page_requests(pages));
+  while (remote::may_be_too_large(replies.status()) && pages.shorten_pages())
+    replies = link.pipeline(page_requests(pages));
+  ASHLAR_TRY(replies.status());
+  ASHLAR_TRY_ASSIGN(key.page, pages.take(*replies));
+  return read_deadlines(link, {&key, 1});
+}
+
+// As redis::for_each_element(), from the first page on, which has been read.
+Result<std::optional<redis::StreamHistory>> visit_elements(Link& link, ListedKey& key,
+                                                           const redis::VisitElement& visit) {
+  if (!key.pages) return Status::invalid_argument("the elements were not asked for");
+  KeyPages& pages = *key.pages;
+  while (true) {
+    for (const redis::Element& element : std::exchange(key.page.elements, {}))
+      ASHLAR_TRY(visit(element));
+    if (key.page.outcome != KeyPages::Outcome::kMore) break;
+    ASHLAR_TRY(read_next_page(link, key, pages));
+  }
+  const auto ask = [&](Words words) -> Result<Reply> {
+    ASHLAR_TRY_ASSIGN(auto replies, link.exchange({migrate::read_of(key.name, std::move(words))}));
+    return std::move(replies.front());
+  };
+  if (pages.consumer_groups() > 0) ASHLAR_TRY(read_server_groups(ask, key.name, visit));
+  return pages.history();
+}
+
+// Asks for the key's expiry time, and for a collection's size or first page.
+std::vector<Request> first_requests(ListedKey& key, Backend::Detail detail) {
+  constexpr const char* kSizeCommands[] = {"", "HLEN", "LLEN", "SCARD", "ZCARD", "XLEN"};
+  std::vector<Request> requests;
+  if (key.type != redis::KeyType::kString && detail == Backend::Detail::kSize) {
+    requests = {key_read({kSizeCommands[static_cast<std::size_t>(key.type)], key.name})};
+  } else if (key.type != redis::KeyType::kString) {
+    requests = page_requests(key.pages.emplace(KeyPages::for_export(key.name, key.type)));
+  }
+  requests.insert(requests.begin(), key_read({"PEXPIRETIME", key.name}));
+  return requests;
+}
+
+// Takes the replies to first_requests(). The type becomes kNone if the key has been deleted, or
+// replaced by another type, since it was listed.
+Status take_first_replies(Link& link, ListedKey& key, std::span<Reply> replies) {
+  if (replies[0].number == kKeyIsGone ||
+      client::error_kind(replies.back()) == client::ErrorKind::kWrongType) {
+    key.type = redis::KeyType::kNone;
+    return {};
+  }
+  for (const Reply& reply : replies) ASHLAR_TRY(link.status_of(reply));
+  key.expires_at_ms = static_cast<uint64_t>(std::max<int64_t>(0, replies[0].number));
+  key.size = replies.size() > 1 ? static_cast<uint64_t>(replies[1].number) : key.value.size();
+  if (!key.pages) return {};
+  ASHLAR_TRY_ASSIGN(key.page, key.pages->take(replies.subspan(1)));
+  const bool is_empty = key.page.elements.empty() && key.page.outcome != KeyPages::Outcome::kMore;
+  if (is_empty && key.type != redis::KeyType::kStream) key.type = redis::KeyType::kNone;
   return {};
 }
 
@@ -122,22 +182,24 @@ Status read_deadlines(Link& link, std::span<ListedKey> chunk, std::span<const Re
 Result<bool> visit_chunk(Link& link, int database, std::vector<ListedKey> chunk,
                          Backend::Detail detail, const Backend::VisitServerKey& visit) {
   std::vector<Request> requests;
-  for (const ListedKey& key : chunk) {
-    requests.push_back(key_read({"PEXPIRETIME", key.name}));
-    if (key.type == redis::KeyType::kString) continue;
-    const ElementPages pages(key.name, key.type);
-    requests.push_back(detail == Backend::Detail::kSize ? pages.size_request()
-                                                        : pages.first_request());
-  }
-  ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, link.exchange(std::move(requests)));
-  ASHLAR_TRY(read_deadlines(link, chunk, replies));
-  std::span<const Reply> left = replies;
+  std::vector<std::size_t> begins = {0};
   for (ListedKey& key : chunk) {
-    const std::size_t count = key.type == redis::KeyType::kString ? 1 : 2;
+    std::ranges::move(first_requests(key, detail), std::back_inserter(requests));
+    begins.push_back(requests.size());
+  }
+  ASHLAR_TRY_ASSIGN(std::vector<Reply> replies, link.exchange(std::move(requests)));
+  for (std::size_t i = 0; i < chunk.size(); ++i) {
+    const auto own = std::span(replies).subspan(begins[i], begins[i + 1] - begins[i]);
+    ASHLAR_TRY(take_first_replies(link, chunk[i], own));
+  }
+  ASHLAR_TRY(read_deadlines(link, chunk));
+  for (ListedKey& key : chunk) {
+    if (key.type == redis::KeyType::kNone) continue;
     ASHLAR_TRY_ASSIGN(const bool goes_on,
-                      visit_listed(link, database, key, left.first(count), detail, visit));
+                      visit({{database, key.name}, key.type, key.expires_at_ms, key.size,
+                             std::move(key.value),
+                             std::bind_front(visit_elements, std::ref(link), std::ref(key))}));
     if (!goes_on) return false;
-    left = left.subspan(count);
   }
   return true;
 }
