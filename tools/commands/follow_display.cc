@@ -1,8 +1,12 @@
 #include "tools/commands/follow_display.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <poll.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <csignal>
 #include <utility>
 
 #include "tools/io/units.h"
@@ -28,10 +32,34 @@ std::string text_of(const migrate::FollowState& state) {
                      human_duration(state.expected_drain));
 }
 
+void replace_broken_outputs() {
+  for (const int output : {STDOUT_FILENO, STDERR_FILENO}) {
+    pollfd state{.fd = output, .events = 0, .revents = 0};
+    if (poll(&state, 1, 0) <= 0) continue;
+    int other = open("/dev/tty", O_WRONLY | O_NOCTTY | O_CLOEXEC);
+    if (other < 0) other = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    if (other < 0 || other == output) continue;
+    dup2(other, output);
+    close(other);
+  }
+}
+
 }  // namespace
+
+FollowDisplay::~FollowDisplay() {
+  clear();
+  if (former_pipe_handler_) std::signal(SIGPIPE, *former_pipe_handler_);
+}
+
+void FollowDisplay::clear() {
+  line_.reset();
+  if (former_pipe_handler_) replace_broken_outputs();
+}
 
 void FollowDisplay::show(const migrate::FollowState& state) {
   using std::chrono::milliseconds;
+  if (!former_pipe_handler_) former_pipe_handler_ = std::signal(SIGPIPE, SIG_IGN);
+  replace_broken_outputs();
   const auto now = std::chrono::steady_clock::now();
   const bool is_new = std::exchange(phase_, state.phase) != state.phase;
   if (!is_new && now < next_) return;
