@@ -1,6 +1,7 @@
 // The replies of a Redis that an import reads. Every page is refused or is one that the importer
 // can store, and it comes out of the queue as it went in. The bytes are also read as CLUSTER NODES,
-// and as the messages and feed pages that name changed keys.
+// and as the messages and feed pages that name changed keys, and as the marker of a target.
+#include <algorithm>
 #include <vector>
 
 #include "base/check.h"
@@ -8,6 +9,7 @@
 #include "tools/migrate/change_notice.h"
 #include "tools/migrate/cluster_layout.h"
 #include "tools/migrate/key_pages.h"
+#include "tools/migrate/marker.h"
 #include "tools/migrate/page_queue.h"
 
 namespace ashlar::redis_pages_fuzz {
@@ -54,7 +56,8 @@ void check_changes(std::string_view bytes) {
   std::size_t names = 0;
   const auto count = [&](std::optional<int> /*database*/, const std::string& /*name*/) { ++names; };
   if (const auto notice = tools::migrate::parse_invalidation(*reply, count); notice.ok()) {
-    ASHLAR_CHECK(notice->is_flush || !notice->has_more || names == reply->items[2].items.size());
+    ASHLAR_CHECK(notice->is_flush || !notice->has_more ||
+                 names == reply->items.back().items.size());
   }
   names = 0;
   const auto page = tools::migrate::parse_feed_page(*reply, 0, count);
@@ -63,6 +66,18 @@ void check_changes(std::string_view bytes) {
   for (const redis::ReplyValue& commit : reply->items[1].items)
     changes += commit.items[2].items.size();
   ASHLAR_CHECK(!page->token.empty() && (page->is_flush || names == changes));
+}
+
+// A marker is read as it was written, and a compaction keeps only entries that it had.
+void check_marker(std::string_view bytes) {
+  auto [header, entries] = tools::migrate::Marker::parse(bytes);
+  if (!entries) return;
+  const std::string again = header + tools::migrate::encode_entries(*entries);
+  ASHLAR_CHECK(bytes.starts_with(again) && bytes.size() - again.size() < sizeof(uint64_t));
+  tools::migrate::LedgerEntries latest = *entries;
+  tools::migrate::keep_latest_entries(&latest);
+  std::ranges::sort(*entries);
+  ASHLAR_CHECK(std::ranges::includes(*entries, latest));
 }
 
 // The first reply is TYPE's.
@@ -93,5 +108,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     ashlar::redis_pages_fuzz::check(ashlar::fuzz_input(data, size), is_for_export);
   ashlar::redis_pages_fuzz::check_node_list(ashlar::fuzz_input(data, size));
   ashlar::redis_pages_fuzz::check_changes(ashlar::fuzz_input(data, size));
+  ashlar::redis_pages_fuzz::check_marker(ashlar::fuzz_input(data, size));
   return 0;
 }

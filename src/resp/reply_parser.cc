@@ -124,6 +124,7 @@ Status ReplyParser::parse(ReplyValue* value, int depth) {
   constexpr std::string_view kTypes = "_+-$=,(:#*~%";  // in the order of the kinds
   std::string line;
   ASHLAR_TRY(read_line(&line));
+  if (line.starts_with('>')) line.front() = '*';  // a push has the form of an array
   const std::size_t type = line.empty() ? std::string_view::npos : kTypes.find(line.front());
   if (type == std::string_view::npos || depth > kDeepestReply) return not_a_reply();
   ASHLAR_TRY(charge(sizeof(ReplyValue) + line.size()));

@@ -7,6 +7,7 @@
 #include "txn/transaction_state.h"
 #include "types/collection_builder.h"
 #include "types/function_libraries.h"
+#include "types/string_value.h"
 
 namespace ashlar::redis {
 namespace {
@@ -79,6 +80,14 @@ Status BulkWriter::put_string(Key key, std::string_view value, uint64_t expires_
   ASHLAR_TRY(state_->write([&] { return state_->store->put_string(key, value, expires_at_ms); }));
   ++state_->pending_keys;
   return {};
+}
+
+Status BulkWriter::put_range(Key key, uint64_t offset, std::string_view bytes) {
+  return state_->write([&]() -> Status {
+    ASHLAR_TRY_ASSIGN(StringValue string, StringValue::open(*state_->store, key));
+    ASHLAR_TRY(string.write(offset, bytes));
+    return string.save();
+  });
 }
 
 Status BulkWriter::put_library(std::string_view code) {

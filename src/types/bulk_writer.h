@@ -38,6 +38,8 @@ class BulkWriter {
   Result<bool> try_format(uint64_t version);
 
   Status put_string(Key key, std::string_view value, uint64_t expires_at_ms);
+  // As SETRANGE.
+  Status put_range(Key key, uint64_t offset, std::string_view bytes);
   // As import_library().
   Status put_library(std::string_view code);
   Status erase(Key key);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <filesystem>
 #include <memory>
 #include <optional>
 #include <set>
@@ -27,7 +28,9 @@ Status check_live_options(const Session& session, const Arguments& arguments) {
   const bool follows = arguments.has("--follow");
   if (!follows && arguments.has("--replace"))
     return Status::invalid_argument("--replace needs --follow");
-  for (const char* const option : {"--prefix", "--batch", "--skip-bad", "--check"}) {
+  if (!follows && arguments.has("--check"))
+    return Status::invalid_argument("--check does not apply to --verify, which writes nothing");
+  for (const char* const option : {"--prefix", "--batch", "--skip-bad"}) {
     if (!arguments.has(option)) continue;
     return Status::invalid_argument(
         fmt::format("{} does not apply to --follow and --verify", option));
@@ -48,6 +51,8 @@ client::ConnectionOptions live_connection_options(
   return options;
 }
 
+void ignore_note(const std::string& /*message*/) {}
+
 // Lives for one command.
 class LiveImport {
  public:
@@ -61,7 +66,8 @@ class LiveImport {
 
   Outcome run() {
     // A source that cannot be reached creates no database.
-    ASHLAR_TRY(source_.inspect().status());
+    ASHLAR_TRY_ASSIGN(const migrate::Overview source, source_.inspect());
+    if (arguments_.has("--check")) return check(source);
     const bool follows = arguments_.has("--follow");
     ASHLAR_TRY(session_.is_remote() ? open_server() : open_folder(follows));
     bool is_whole = true;
@@ -74,6 +80,18 @@ class LiveImport {
   }
 
  private:
+  Outcome check(const migrate::Overview& source) {
+    ASHLAR_TRY(migrate::ChangeWatch::probe(source_, source));
+    std::error_code ignored;
+    if (!session_.is_remote() && !std::filesystem::exists(session_.path() + "/CURRENT", ignored))
+      return true;
+    ASHLAR_TRY(session_.is_remote() ? open_server() : open_folder(false));
+    migrate::TargetClaim claim(&source_, target_.get(), nullptr, arguments_.has("--replace"),
+                               std::bind_front(&LiveImport::note_once, this));
+    ASHLAR_TRY(claim.review(source).status());
+    return true;
+  }
+
   void note_once(const std::string& message) {
     if (notes_.insert(message).second) display_.note(message);
   }
@@ -110,9 +128,14 @@ class LiveImport {
     url.database = options_.url.database;
     url.names_database = options_.url.names_database;
     const auto options = live_connection_options(server.tls.get(), server.timeout);
-    target_ =
-        std::make_unique<migrate::ServerDataset>(url, options, true, [](const std::string&) {});
+    target_ = std::make_unique<migrate::ServerDataset>(url, options, true, ignore_note);
     ASHLAR_TRY_ASSIGN(const migrate::Overview overview, target_->inspect());
+    if (!overview.eviction_policy.empty()) {
+      note_once(fmt::format(
+          "warning: the target deletes keys when it reaches its maxmemory (maxmemory-policy {}); "
+          "make sure that all keys fit, or set noeviction",
+          overview.eviction_policy));
+    }
     writer_ = on_server::make_key_writer(url, options, overview.kind);
     if (overview.kind != ServerKind::kRedis) return {};
     if (options_.copies_indexes)
@@ -187,6 +210,7 @@ class LiveImport {
 
   Result<bool> verify() {
     source_.unread.clear();
+    target_->unread.clear();
     std::optional<ProgressBar> bar(std::in_place, stderr, "verify", "keys");
     std::vector<std::string> lines;
     ASHLAR_TRY_ASSIGN(
@@ -196,9 +220,12 @@ class LiveImport {
             [&](uint64_t done, uint64_t total) { bar->update(done, total, done); }));
     const std::chrono::milliseconds elapsed = bar->elapsed();
     bar.reset();
-    for (const std::string& line : target_->unread.lines())
-      lines.push_back("in the target, " + line);
-    const uint64_t unread = source_.describe_left_out(&lines) + target_->unread.key_count();
+    display_.clear();
+    uint64_t unread = source_.describe_left_out(&lines);
+    for (const LeftOut* const left_out : {&target_->unread, &target_->unlisted}) {
+      for (const std::string& line : left_out->lines()) lines.push_back("in the target, " + line);
+      unread += left_out->key_count();
+    }
     const Output& out = session_.out();
     for (const std::string& line : lines) note_once(line);
     if (out.json()) {
@@ -210,6 +237,7 @@ class LiveImport {
                            report.different == 0
                                ? "no difference"
                                : human_count(report.different, "differs", "differ")));
+      if (unread > 0) out.note(human_count(unread, "key", "keys") + " could not be compared");
     }
     return report.different + unread == 0;
   }
@@ -231,6 +259,20 @@ class LiveImport {
 
 bool is_live_import(const Arguments& arguments) {
   return arguments.has("--follow") || arguments.has("--verify") || arguments.has("--replace");
+}
+
+void note_whether_followable(const migrate::RedisSource::Options& options, const Output& out) {
+  migrate::ServerDataset source(
+      options.url, live_connection_options(options.tls.get(), options.url.options.timeout),
+      options.allows_stale, ignore_note);
+  const Result<migrate::Overview> overview = source.inspect();
+  const Status status =
+      overview.ok() ? migrate::ChangeWatch::probe(source, *overview) : overview.status();
+  if (!status.ok()) {
+    out.note(fmt::format("warning: --follow cannot use this source: {}", status.message()));
+  } else if (!out.json()) {
+    out.note("note: --follow can use this source");
+  }
 }
 
 Outcome import_live(Session& session, const Arguments& arguments) {

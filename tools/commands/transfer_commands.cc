@@ -163,6 +163,8 @@ Outcome import_redis(Session& session, const Arguments& arguments) {
   redis_options.allows_any_order = session.is_remote();
   redis_options.on_progress = [&](uint64_t done, uint64_t all) { bar->update(done, all, done); };
   ASHLAR_TRY_ASSIGN(const auto source, migrate::RedisSource::open(redis_options));
+  if (options.check_only && !is_live_import(arguments))
+    note_whether_followable(redis_options, session.out());
   Importer importer(open_database, *source, redis_options.url.to_string(), options, note);
   const Status status = importer.run([](const ImportReport& /*report*/) {});
   const milliseconds elapsed = bar->elapsed();
@@ -176,10 +178,14 @@ Outcome import_redis(Session& session, const Arguments& arguments) {
   return report.bad + refused == 0;
 }
 
+Outcome import_url(Session& session, const Arguments& arguments) {
+  if (!is_live_import(arguments)) return import_redis(session, arguments);
+  Outcome outcome = import_live(session, arguments);
+  return outcome.ok() && arguments.has("--check") ? import_redis(session, arguments) : outcome;
+}
+
 Outcome import(Session& session, const Arguments& arguments) {
-  if (client::is_url(arguments[0]))
-    return is_live_import(arguments) ? import_live(session, arguments)
-                                     : import_redis(session, arguments);
+  if (client::is_url(arguments[0])) return import_url(session, arguments);
   ASHLAR_TRY_ASSIGN(const ImportOptions options, read_import_options(session, arguments));
   ASHLAR_TRY_ASSIGN(SourceOptions source_options, read_source_options(arguments));
   ASHLAR_TRY_ASSIGN(const auto open_database, prepare_import(session, options));
@@ -355,7 +361,8 @@ std::vector<Command> transfer_commands() {
            "does the same for a dump file, which is checked before any key is stored.\n"
            "  import redis://127.0.0.1:6379 --follow --verify\n"
            "moves a Redis or an Ashlar server that is in use into an empty target, which may be a\n"
-           "Redis. Once it follows, stop the source's writers, and press Control-C.",
+           "Redis. Once it follows, stop the source's writers, and press Control-C. With --check\n"
+           "it writes nothing, and fails if the move could not start.",
        .minimum_words = 1,
        .maximum_words = 1,
        .options = import_options(),

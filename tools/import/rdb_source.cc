@@ -184,7 +184,8 @@ class RdbSource final : public EntrySource {
     if (value_.type == redis::KeyType::kNone) {
       left_out_.add_key("keys of the type " + value_.text, key);
     } else if (key.database >= redis::kDatabaseCount) {
-      left_out_.add_database("keys in databases above 15", key.database, 1);
+      left_out_.add_keys("keys in databases above 15", "database " + std::to_string(key.database),
+                         1);
     } else if (key.name.size() > kMaximumKeyBytes) {
       left_out_.add_key("keys whose names exceed 64 KiB", key);
     } else {

@@ -31,12 +31,16 @@ struct ServerKey {
 // Valkey.
 enum class ServerKind : unsigned char { kAshlar, kGateway, kRedis };
 
+// Is in the name under which a server builds a large collection.
+inline constexpr std::string_view kScratchInfix = ":ashlar-import:";
+
 // Writes such keys. The functions mean the same as in redis::BulkWriter.
 class KeyWriter {
  public:
   virtual ~KeyWriter() = default;
 
   virtual Status put_string(redis::Key key, std::string_view value, uint64_t expires_at_ms) = 0;
+  virtual Status put_range(redis::Key key, uint64_t offset, std::string_view bytes) = 0;
   // kUnsupported or kTooLarge if the database refuses it.
   virtual Status put_library(std::string_view code) = 0;
   virtual Status erase(redis::Key key) = 0;

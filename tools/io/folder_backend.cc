@@ -28,6 +28,9 @@ class FolderKeyWriter final : public KeyWriter {
   Status put_string(redis::Key key, std::string_view value, uint64_t expires_at_ms) override {
     return writer_.put_string(key, value, expires_at_ms);
   }
+  Status put_range(redis::Key key, uint64_t offset, std::string_view bytes) override {
+    return writer_.put_range(key, offset, bytes);
+  }
   Status put_library(std::string_view code) override { return writer_.put_library(code); }
   Status erase(redis::Key key) override { return writer_.erase(key); }
   Status begin(redis::Key key, redis::KeyType type, uint64_t expires_at_ms) override {

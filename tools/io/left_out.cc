@@ -40,9 +40,9 @@ void LeftOut::add_refused_key(redis::Key key, const Status& problem) {
           key);
 }
 
-void LeftOut::add_database(const std::string& what, int database, uint64_t keys) {
+void LeftOut::add_keys(const std::string& what, const std::string& where, uint64_t keys) {
   key_count_ += keys;
-  add_other(what, "database " + std::to_string(database), keys);
+  add_other(what, where, keys);
 }
 
 void LeftOut::add_other(const std::string& what, const std::string& example, uint64_t count) {

@@ -23,7 +23,8 @@ class LeftOut {
   void add_refused_key(redis::Key key, const Status& problem);
   // For `count` parts of a key that is copied otherwise, such as its consumer groups.
   void add_part(const std::string& what, redis::Key key, uint64_t count = 1);
-  void add_database(const std::string& what, int database, uint64_t keys);
+  // For keys whose names are not known.
+  void add_keys(const std::string& what, const std::string& where, uint64_t keys);
   // Something other than a key, such as a function library.
   void add_other(const std::string& what, const std::string& example, uint64_t count = 1);
 

@@ -40,26 +40,25 @@ Status write_group_record(KeyWriter& writer, redis::Key key, const redis::Elemen
   return {};
 }
 
-Status write_expiring_field(KeyWriter& writer, redis::Key key, const redis::Element& field,
-                            LeftOut* left_out) {
-  const std::chrono::duration<double, std::milli> deadline(field.expires_at_ms);
+}  // namespace
+
+Status write_element(KeyWriter& writer, redis::Key key, const redis::Element& element,
+                     LeftOut* left_out, const OnStored& on_stored) {
+  if (element.is_group_record()) return write_group_record(writer, key, element, left_out);
+  const auto add = [&](const redis::Element& stored) {
+    if (on_stored) on_stored(stored);
+    return writer.add(stored);
+  };
+  if (element.expires_at_ms == 0) return add(element);
+  const std::chrono::duration<double, std::milli> deadline(element.expires_at_ms);
   if (deadline <= std::chrono::system_clock::now().time_since_epoch()) return {};
   ASHLAR_TRY_ASSIGN(const bool is_accepted, writer.accepts_field_deadlines());
-  if (is_accepted) return writer.add(field);
+  if (is_accepted) return add(element);
   left_out->add_part(
       "expiry times of hash fields, which need ASH.UPGRADE RAISE and the right to HPEXPIREAT, "
       "or Redis 7.4",
       key);
-  return writer.add({field.texts});
-}
-
-}  // namespace
-
-Status write_element(KeyWriter& writer, redis::Key key, const redis::Element& element,
-                     LeftOut* left_out) {
-  if (element.is_group_record()) return write_group_record(writer, key, element, left_out);
-  return element.expires_at_ms != 0 ? write_expiring_field(writer, key, element, left_out)
-                                    : writer.add(element);
+  return add({element.texts});
 }
 
 bool ServerKeyImporter::can_hold(const JsonLine& line) const {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,9 +15,12 @@
 
 namespace ashlar::tools {
 
+using OnStored = std::function<void(const redis::Element& element)>;
+
 // Adds an element to the open collection, and names in `left_out` what the writer cannot take.
+// `on_stored` gets the element as it is added, unless it is a group record.
 Status write_element(KeyWriter& writer, redis::Key key, const redis::Element& element,
-                     LeftOut* left_out);
+                     LeftOut* left_out, const OnStored& on_stored = {});
 
 // Joins the lines of a collection. A key is replaced only when its last line has been added.
 //

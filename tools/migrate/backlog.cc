@@ -5,8 +5,6 @@
 namespace ashlar::tools::migrate {
 namespace {
 
-constexpr uint64_t kMaximumChangedBytes = uint64_t{64} << 20;
-constexpr uint64_t kBytesPerChangedName = 96;
 constexpr std::size_t kBacklogBatchKeys = 1000;
 constexpr uint64_t kLargeKeyWeight = uint64_t{256} << 10;
 // A large key is copied once it has rested for so long, and for so many times its copying.
@@ -31,16 +29,16 @@ bool Backlog::has_many_changes() const {
   return changed_bytes_ > kMaximumChangedBytes / 8;
 }
 
-bool Backlog::start_round(Clock::time_point now) {
+bool Backlog::start_round(Clock::time_point now, bool is_draining) {
   bool holds_change = false;
   for (const Name& name : changed_) {
     const auto large = large_.find(name);
-    if (large == large_.end()) {
+    if (large == large_.end() || (is_draining && large->second.is_hash)) {
       round_.insert(name);
       continue;
     }
-    const Clock::duration rest = kRestPerCopy * time_of(large->second);
-    held_[name] = {large->second, now + std::max<Clock::duration>(kMinimumRest, rest)};
+    const Clock::duration rest = kRestPerCopy * time_of(large->second.weight);
+    held_[name] = {large->second.weight, now + std::max<Clock::duration>(kMinimumRest, rest)};
     holds_change = true;
   }
   clear_changes();
@@ -67,14 +65,15 @@ Backlog::Batch Backlog::take_batch() {
     Name name = std::move(round_.extract(round_.begin()).value());
     large_.erase(name);
     held_.erase(name);
-    at_end_.erase(name);
+    if (at_end_.erase(name) > 0) batch.due_at_end.insert(name.second);
     batch.names.push_back(std::move(name.second));
   }
   return batch;
 }
 
-void Backlog::note_weight(redis::Key key, uint64_t weight) {
-  if (weight >= kLargeKeyWeight) large_[Name(key.database, key.name)] = weight;
+void Backlog::note_weight(redis::Key key, redis::KeyType type, uint64_t weight) {
+  if (weight >= kLargeKeyWeight)
+    large_[Name(key.database, key.name)] = {weight, type == redis::KeyType::kHash};
 }
 
 void Backlog::repeat_at_end(redis::Key key, uint64_t weight, Clock::duration delay) {

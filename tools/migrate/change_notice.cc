@@ -13,10 +13,12 @@ constexpr std::size_t kFeedBytesPerItem = 16;
 
 Result<ChangeNotice> parse_invalidation(const Reply& reply, const OnChange& on_change) {
   const std::vector<Reply>& items = reply.items;
-  if (items.size() == 2 && items[0].text == "pong") return ChangeNotice();
-  if (items.size() != 3 || items[0].text != "message") return unexpected("PING", reply);
-  for (const Reply& name : items[2].items) on_change(std::nullopt, name.text);
-  return ChangeNotice{.is_flush = items[2].kind != Reply::Kind::kArray, .has_more = true};
+  if (reply.text == "PONG" || (items.size() == 2 && items[0].text == "pong")) return ChangeNotice();
+  const bool is_push = items.size() == 2 && items[0].text == "invalidate";
+  if (!is_push && (items.size() != 3 || items[0].text != "message"))
+    return unexpected("PING", reply);
+  for (const Reply& name : items.back().items) on_change(std::nullopt, name.text);
+  return ChangeNotice{.is_flush = items.back().kind != Reply::Kind::kArray, .has_more = true};
 }
 
 Result<ChangeNotice> parse_feed_page(const Reply& reply, int database, const OnChange& on_change) {

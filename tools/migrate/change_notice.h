@@ -24,7 +24,8 @@ struct ChangeNotice {
 };
 
 // Both give kIoError if the reply has the wrong form.
-// For a connection that has subscribed to invalidations. PING's reply ends them.
+// For a connection that gets invalidations, as messages or as pushes of RESP3. PING's reply ends
+// them.
 Result<ChangeNotice> parse_invalidation(const Reply& reply, const OnChange& on_change);
 // For the reply of ASH.CHANGES.
 Result<ChangeNotice> parse_feed_page(const Reply& reply, int database, const OnChange& on_change);

@@ -13,6 +13,8 @@ namespace {
 
 constexpr int kMostFeedPagesPerPoll = 16;
 constexpr const char* kFlushLoss = "the source was flushed, or has deleted a range of keys";
+constexpr const char* kFeedAdvice =
+    "--follow needs that command, and in a cluster a gateway's port";
 
 Status watch_refusal(std::string_view command, const Reply& error, std::string_view advice) {
   const client::ErrorKind kind = client::error_kind(error);
@@ -21,23 +23,42 @@ Status watch_refusal(std::string_view command, const Reply& error, std::string_v
   return Status::invalid_argument(fmt::format("{}; {}", failure.message(), advice));
 }
 
+Result<Reply> call_for_tracking(client::Connection& link, const client::Words& words) {
+  ASHLAR_TRY_ASSIGN(Reply reply, link.call(words));
+  if (!client::is_error(reply)) return reply;
+  return watch_refusal(words.front(), reply,
+                       "--follow needs Redis 6.2, and the rights +client|id +client|tracking "
+                       "+subscribe +ping &__redis__:invalidate");
+}
+
+// The connection redirects the messages to itself, which works without RESP3.
+Status track_by_messages(client::Connection& link) {
+  ASHLAR_TRY_ASSIGN(const Reply id, call_for_tracking(link, {"CLIENT", "ID"}));
+  const client::Words track = {"CLIENT", "TRACKING", "ON",
+                               "BCAST",  "REDIRECT", std::to_string(id.number)};
+  ASHLAR_TRY(call_for_tracking(link, track).status());
+  return call_for_tracking(link, {"SUBSCRIBE", "__redis__:invalidate"}).status();
+}
+
+// False if the server refuses.
+Result<bool> track_by_pushes(client::Connection& link) {
+  ASHLAR_TRY_ASSIGN(const Reply hello, link.call({"HELLO", "3"}));
+  // In RESP2 the server would accept the next command too, but report nothing.
+  if (hello.kind != Reply::Kind::kMap) return false;
+  ASHLAR_TRY_ASSIGN(const Reply reply, link.call({"CLIENT", "TRACKING", "ON", "BCAST"}));
+  return !client::is_error(reply);
+}
+
 class TrackingWatch final : public ChangeWatch {
  public:
-  // The connection redirects the messages to itself, which works without RESP3.
   Status subscribe(const client::Url& server, const client::ConnectionOptions& options) {
     ASHLAR_TRY_ASSIGN(auto link, client::Connection::open(server, options));
-    const auto call = [&](const client::Words& words) -> Result<int64_t> {
-      ASHLAR_TRY_ASSIGN(const Reply reply, link->call(words));
-      if (!client::is_error(reply)) return reply.number;
-      return watch_refusal(words.front(), reply,
-                           "--follow needs Redis 6.2, and the rights +client|id +client|tracking "
-                           "+subscribe +ping &__redis__:invalidate");
-    };
-    ASHLAR_TRY_ASSIGN(const int64_t id, call({"CLIENT", "ID"}));
-    ASHLAR_TRY(call({"PING"}).status());
-    ASHLAR_TRY(
-        call({"CLIENT", "TRACKING", "ON", "BCAST", "REDIRECT", std::to_string(id)}).status());
-    ASHLAR_TRY(call({"SUBSCRIBE", "__redis__:invalidate"}).status());
+    ASHLAR_TRY(call_for_tracking(*link, {"PING"}).status());
+    if (Status refusal = track_by_messages(*link); !refusal.ok()) {
+      ASHLAR_TRY_ASSIGN(link, client::Connection::open(server, options));
+      ASHLAR_TRY_ASSIGN(const bool is_tracking, track_by_pushes(*link));
+      if (!is_tracking) return refusal;
+    }
     links_.push_back(std::move(link));
     return {};
   }
@@ -128,10 +149,7 @@ class FeedWatch final : public ChangeWatch {
 
   Result<std::string> newest_token(Feed& feed) const {
     ASHLAR_TRY_ASSIGN(const Reply reply, call(feed, {"ASH.CHANGES"}));
-    if (client::is_error(reply)) {
-      return watch_refusal("ASH.CHANGES", reply,
-                           "--follow needs that command, and in a cluster a gateway's port");
-    }
+    if (client::is_error(reply)) return watch_refusal("ASH.CHANGES", reply, kFeedAdvice);
     const auto ignore = [](std::optional<int> /*database*/, const std::string& /*name*/) {};
     ASHLAR_TRY_ASSIGN(ChangeNotice notice, parse_feed_page(reply, feed.database, ignore));
     return std::move(notice.token);
@@ -168,6 +186,19 @@ Result<std::unique_ptr<ChangeWatch>> ChangeWatch::open(const ServerDataset& sour
   for (const client::Url& server : overview.servers)
     ASHLAR_TRY(watch->subscribe(server, source.options()));
   return {std::move(watch)};
+}
+
+Status ChangeWatch::probe(const ServerDataset& source, const Overview& overview) {
+  // A cluster of Ashlar has no incarnation, and always retains its WAL.
+  if (overview.kind == ServerKind::kRedis || overview.incarnation.empty()) {
+    ASHLAR_TRY_ASSIGN(const auto watch, open(source, overview));
+    return watch->add_database(source.url().database);
+  }
+  ASHLAR_TRY_ASSIGN(const auto link, client::Connection::open(source.url(), source.options()));
+  // The server checks the user's rights before the syntax.
+  ASHLAR_TRY_ASSIGN(const Reply reply, link->call({"ASH.CHANGES", "COUNT"}));
+  if (client::error_kind(reply) == client::ErrorKind::kInvalidArgument) return {};
+  return watch_refusal("ASH.CHANGES", reply, kFeedAdvice);
 }
 
 }  // namespace ashlar::tools::migrate

@@ -18,6 +18,8 @@ class ChangeWatch {
   // kInvalidArgument if the source refuses.
   static Result<std::unique_ptr<ChangeWatch>> open(const ServerDataset& source,
                                                    const Overview& overview);
+  // Fails as open() and add_database() would, but leaves the source's WAL retention as it is.
+  static Status probe(const ServerDataset& source, const Overview& overview);
   virtual ~ChangeWatch() = default;
 
   // From now on poll() covers this database.

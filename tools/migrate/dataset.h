@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "tools/io/backend.h"
+#include "tools/migrate/key_count.h"
 #include "tools/migrate/key_reader.h"
 
 namespace ashlar::tools::migrate {
@@ -30,6 +31,10 @@ struct Overview {
   std::string swaps{};
   ServerKind kind = ServerKind::kAshlar;
   std::vector<client::Url> servers{};  // that hold the keys
+  std::set<int> denied_databases{};    // as in Survey
+  // Of a Redis: its maxmemory-policy if that lets it evict keys, and how many it has evicted.
+  std::string eviction_policy{};
+  uint64_t evicted_keys = 0;
 };
 
 // It covers the one database that it was made for, or else the first 16. It can be used on after a
@@ -52,8 +57,15 @@ class Dataset {
   virtual Status read(int database, std::span<const std::string> names, const Visit& visit) = 0;
   // The names that are not known to exist.
   virtual Result<Names> find_missing(int database, Names names) = 0;
+  // Up to `bytes` of a string. Empty if the key is no string.
+  virtual Result<std::string> read_range(redis::Key key, uint64_t offset, uint64_t bytes) = 0;
+  // As count_keys(), for the servers of scan(). A folder keeps no count, and gives 0.
+  virtual Result<KeyCount> count() = 0;
 
   LeftOut unread;
+  LeftOut unlisted;  // see note_unlisted_keys()
+  // While it is set, read() may join pages of different moments, as described at KeyReader.
+  KeyReader::Postpone postpone;
 };
 
 // `db` must outlive the result.

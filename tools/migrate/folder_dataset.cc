@@ -5,6 +5,7 @@
 #include "base/try.h"
 #include "tools/io/folder_backend.h"
 #include "tools/migrate/dataset.h"
+#include "types/string_value.h"
 
 namespace ashlar::tools::migrate {
 namespace {
@@ -77,6 +78,19 @@ class FolderDataset final : public Dataset {
     }));
     return missing;
   }
+
+  Result<std::string> read_range(redis::Key key, uint64_t offset, uint64_t bytes) override {
+    std::string part;
+    const Status status = with_store(db_, nullptr, [&](redis::Store& store) -> Status {
+      ASHLAR_TRY_ASSIGN(auto string, redis::StringValue::open(store, key));
+      part.resize(std::min(bytes, string.size() - std::min(offset, string.size())));
+      return string.read(offset, part);
+    });
+    if (!status.is(StatusCode::kWrongType)) ASHLAR_TRY(status);
+    return part;
+  }
+
+  Result<KeyCount> count() override { return KeyCount(); }
 
  private:
   const Database& db_;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "tools/io/units.h"
 #include "types/server_keys.h"
 
 namespace ashlar::tools::migrate {
@@ -37,10 +38,9 @@ Follower::Follower(ServerDataset* source, Dataset* target, KeyWriter* writer, Op
     : source_(*source),
       target_(*target),
       options_(std::move(options)),
-      claim_(source, target, writer, options_.replaces),
-      copier_(source, writer, &backlog_) {
-  source_.unread.observe([this](redis::Key key) { backlog_.repeat_at_end(key, 0); });
-}
+      claim_(source, target, writer, options_.replaces, options_.on_note),
+      copier_(source, target, writer, &backlog_, &claim_.ledger(),
+              [this](redis::Key key) { return watch_ && watch_->has_pending_change(key); }) {}
 
 Result<milliseconds> Follower::run() {
   ASHLAR_TRY(start());
@@ -91,6 +91,8 @@ Result<bool> Follower::step() {
   }
   ASHLAR_TRY(copy_batch());
   if (!is_complete_ && passes_.empty() && copied_until_ > passes_end_) {
+    ASHLAR_TRY(check_listing());
+    if (watch_ == nullptr) return false;
     ASHLAR_TRY(options_.on_complete());
     if (!finish_request_) finish_request_.emplace();
     is_complete_ = true;
@@ -110,14 +112,14 @@ Result<bool> Follower::step() {
 Status Follower::start() {
   ASHLAR_TRY_ASSIGN(source_overview_, source_.inspect());
   ASHLAR_TRY_ASSIGN(auto watch, ChangeWatch::open(source_, source_overview_));
+  auto collector = std::make_unique<ChangeCollector>(std::move(watch));
   ASHLAR_TRY(claim_.take(source_overview_));
-  ASHLAR_TRY_ASSIGN(const Overview target, target_.inspect());
-  target_incarnation_ = target.incarnation;
+  ASHLAR_TRY_ASSIGN(target_overview_, target_.inspect());
   passes_.clear();
-  for (const int database : target.databases) passes_.push_back({database, true});
+  for (const int database : target_overview_.databases) passes_.push_back({database, true});
   databases_.clear();
-  scanned_keys_ = 0;
-  watch_ = std::move(watch);
+  scanned_keys_ = named_changes_ = 0;
+  watch_ = std::move(collector);
   // [MOVE-1] The databases to scan are those of an inspection after the subscription.
   next_inspection_ = {};
   return {};
@@ -136,13 +138,20 @@ Status Follower::inspect() {
   const Clock::time_point begin = Clock::now();
   ASHLAR_TRY_ASSIGN(const Overview source, source_.inspect());
   ASHLAR_TRY_ASSIGN(const Overview target, target_.inspect());
+  const uint64_t evicted = std::exchange(target_overview_.evicted_keys, target.evicted_keys);
+  if (target.evicted_keys > evicted) {
+    return Status::out_of_memory(
+        fmt::format("the target has evicted {}; raise its maxmemory, and run the import again",
+                    human_count(target.evicted_keys - evicted, "key", "keys")));
+  }
   ASHLAR_TRY(claim_.check());
   source_overview_.keys = source.keys;
+  source_overview_.denied_databases = source.denied_databases;
   if (source.incarnation != source_overview_.incarnation) {
     start_over("the source has restarted, failed over or moved slots");
   } else if (source.swaps != source_overview_.swaps) {
     start_over("the source has swapped databases");
-  } else if (target.incarnation != target_incarnation_) {
+  } else if (target.incarnation != target_overview_.incarnation) {
     start_over("the target has restarted, failed over or moved slots");
   }
   for (const int database : source.databases) {
@@ -164,22 +173,32 @@ Status Follower::poll(bool is_exact) {
   const Result<bool> is_current =
       watch_->poll(is_exact, [&](std::optional<int> database, const std::string& name) {
         for (const int each : databases_) {
-          if (database.value_or(each) == each) has_room &= backlog_.add_change({each, name});
+          if (database.value_or(each) != each) continue;
+          has_room &= backlog_.add_change({each, name});
+          ++named_changes_;
         }
       });
   if (is_current.ok() && *is_current) named_until_ = begin;
   next_poll_ = begin + kPollInterval;
-  if (!watch_->loss().empty()) {
-    start_over(std::string(watch_->loss()));
-  } else if (!has_room) {
-    start_over("too many changed keys are waiting");
-  }
+  if (const std::string loss = has_room ? watch_->loss() : kTooManyChanges; !loss.empty())
+    start_over(loss);
   return is_current.status();
+}
+
+// Each key that the source counts has been listed by the scan, or been named as changed.
+Status Follower::check_listing() {
+  ASHLAR_TRY_ASSIGN(const KeyCount counted, source_.count());
+  const Clock::time_point counted_at = Clock::now();
+  if (counted.keys > scanned_keys_ + named_changes_) ASHLAR_TRY(poll(true));
+  source_.unlisted.clear();
+  const uint64_t seen = scanned_keys_ + named_changes_;
+  if (named_until_ >= counted_at) note_unlisted_keys(counted, {seen, seen}, &source_.unlisted);
+  return {};
 }
 
 void Follower::start_round() {
   round_until_ = named_until_;
-  if (backlog_.start_round(Clock::now())) last_write_ = Clock::now();
+  if (backlog_.start_round(Clock::now(), is_draining())) last_write_ = Clock::now();
 }
 
 Status Follower::scan_next() {
@@ -188,7 +207,8 @@ Status Follower::scan_next() {
   Dataset::Scan scan = std::exchange(pass.scan, nullptr);
   if (!scan) scan = (pass.is_of_target ? target_ : source_).scan(pass.database);
   ASHLAR_TRY_ASSIGN(std::optional<Names> listed, scan());
-  if (!listed) {
+  // Nothing shows which keys the source lacks in a database that it denies.
+  if (!listed || source_overview_.denied_databases.contains(pass.database)) {
     passes_.pop_front();
     passes_end_ = Clock::now();
     return {};
@@ -208,14 +228,15 @@ Status Follower::copy_batch() {
   if (backlog_.has_round()) {
     const Backlog::Batch batch = backlog_.take_batch();
     // A database that is not watched had no keys, and is scanned if it gets some.
-    if (Status copied = copier_.copy(batch, databases_.contains(batch.database)); !copied.ok()) {
+    const KeyCopier::Mode mode{databases_.contains(batch.database), round_until_ && is_draining()};
+    if (Status copied = copier_.copy(batch, mode); !copied.ok()) {
       backlog_.add_to_round(batch);  // [MOVE-2]
       backlog_.note_uncertain(batch);
       return copied;
     }
-    if (round_until_ && !copier_.found().empty()) {
+    if (const auto& written = copier_.written_key(); round_until_ && written) {
       last_write_ = std::max(last_write_, *round_until_);
-      last_written_key_ = redis::key_text({batch.database, copier_.found().front()});
+      last_written_key_ = redis::key_text({batch.database, *written});
     }
   }
   if (!backlog_.has_round() && round_until_) {

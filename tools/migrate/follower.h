@@ -11,7 +11,7 @@
 #include <string>
 
 #include "tools/io/interrupt.h"
-#include "tools/migrate/change_watch.h"
+#include "tools/migrate/change_collector.h"
 #include "tools/migrate/key_copier.h"
 #include "tools/migrate/target_claim.h"
 
@@ -36,7 +36,8 @@ struct FollowState {
 // [MOVE-3] If a change may have been missed, or the target may have lost a write, both sides are
 //          scanned again.
 // [MOVE-4] It has drained if the source was quiet, and no key was written during the last round.
-//          Deletions do not count, since keys expire without a writer.
+//          Deletions do not count, since keys expire without a writer. Nor do hash fields that have
+//          expired.
 //
 // Ownership: what it is made with must outlive it.
 // Threads:   one.
@@ -52,12 +53,12 @@ class Follower {
   };
 
   Follower(ServerDataset* source, Dataset* target, KeyWriter* writer, Options options);
-  ~Follower() { source_.unread.observe(nullptr); }
   Follower(const Follower&) = delete;
   Follower& operator=(const Follower&) = delete;
 
   // After the first copy, SIGINT makes it drain and return the time that took. Once it has the
-  // target, it waits out broken links and failovers for five minutes.
+  // target, it waits out broken links and failovers for five minutes. kOutOfMemory if the target
+  // evicts a key.
   Result<std::chrono::milliseconds> run();
 
  private:
@@ -76,12 +77,14 @@ class Follower {
   void start_over(const std::string& reason);
   Status inspect();
   Status poll(bool is_exact);
+  Status check_listing();
   void start_round();
   Status scan_next();
   Status copy_batch();
   Status copy_round();
   Result<bool> try_to_finish();
   void publish_state();
+  bool is_draining() const { return drain_begin_ && is_complete_; }
 
   ServerDataset& source_;
   Dataset& target_;
@@ -92,12 +95,13 @@ class Follower {
   std::optional<FinishRequest> finish_request_;
 
   // Since the last start().
-  std::unique_ptr<ChangeWatch> watch_;  // null if another start() is due
+  std::unique_ptr<ChangeCollector> watch_;  // null if another start() is due
   Overview source_overview_;
-  std::string target_incarnation_;
+  Overview target_overview_;
   std::set<int> databases_;  // that are watched
   std::deque<Pass> passes_;
   uint64_t scanned_keys_ = 0;
+  uint64_t named_changes_ = 0;
   Clock::time_point passes_end_{};
   bool is_complete_ = false;  // all passes have ended, and the changes until then are copied
 

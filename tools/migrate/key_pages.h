@@ -76,11 +76,11 @@ class KeyPages {
   redis::KeyType type_ = redis::KeyType::kString;
   bool is_json_ = false;
   bool is_for_export_ = false;
-  uint64_t count_ = 0;                         // of elements to ask for
+  uint64_t count_ = 0;                          // of elements to ask for
   uint64_t maximum_count_ = uint64_t{1} << 16;  // for the pages after the first
-  std::string cursor_ = "0";                   // of a scan, or the last score
-  uint64_t ties_ = 0;                          // the members so far that have the last score
-  uint64_t taken_ = 0;  // elements
+  std::string cursor_ = "0";                    // of a scan, or the last score
+  uint64_t ties_ = 0;                           // the members so far that have the last score
+  uint64_t taken_ = 0;                          // elements
   uint64_t bytes_ = 0;
   uint64_t digest_ = 0;
   std::string last_list_element_;

@@ -57,8 +57,9 @@ KeyReader::KeyReader(SourceNode* node, OnStep on_step, LeftOut* left_out)
       on_step_(std::move(on_step)),
       left_out_(left_out) {}
 
-void KeyReader::ask_for(std::span<const std::string> names) {
+void KeyReader::ask_for(std::span<const std::string> names, Postpone postpone) {
   scans_ = false;
+  postpone_ = std::move(postpone);
   for (const std::string& name : names) named_.push_back({name});
 }
 
@@ -273,6 +274,19 @@ Status KeyReader::read_watched(Reading& reading) {
   return {};
 }
 
+Status KeyReader::read_unless_postponed(Reading& reading) {
+  while (reading.has_more) {
+    const KeyPages& pages = reading.pages;
+    const uint64_t bytes = std::max(reading.estimated_bytes, pages.bytes());
+    if (postpone_({database_, pages.name()}, pages.type(), bytes)) {
+      reading.copy.reset();
+      break;
+    }
+    ASHLAR_TRY(read_pages({&reading, 1}));
+  }
+  return {};
+}
+
 Status KeyReader::copy_groups(CopiedKey& stream, uint64_t count) {
   constexpr std::size_t kPageRecords = 1024;
   if (count == 0) return {};
@@ -297,15 +311,17 @@ Status KeyReader::copy_groups(CopiedKey& stream, uint64_t count) {
 }
 
 Result<std::unique_ptr<CopiedKey>> KeyReader::finish(Reading reading) {
-  if (reading.has_more) ASHLAR_TRY(read_watched(reading));
+  if (reading.has_more)
+    ASHLAR_TRY(postpone_ ? read_unless_postponed(reading) : read_watched(reading));
   std::unique_ptr<CopiedKey> copy = std::move(reading.copy);
   if (!copy) return copy;
   copy->name = reading.pages.name();
   copy->type = reading.pages.type();
   copy->history = reading.pages.history();
-  // Only a stream can be empty, so this key was deleted and created again.
+  // Only a stream can be empty, so this key was deleted and created again. A hash that stays empty
+  // has only expired fields, which the server has not removed yet.
   if (copy->type != redis::KeyType::kString && !copy->history && copy->pages.empty()) {
-    start_over(reading);
+    if (copy->type != redis::KeyType::kHash || reading.attempts.count == 0) start_over(reading);
     return std::unique_ptr<CopiedKey>();
   }
   ASHLAR_TRY(copy_groups(*copy, reading.pages.consumer_groups()));

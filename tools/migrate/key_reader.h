@@ -40,18 +40,23 @@ struct CopiedKey {
 //
 // A copy is a value that the key had at one moment. It counts as such if one command returned it,
 // if WATCH saw no change between its pages, or if two readings in a row are equal. Otherwise the
-// key starts over, with one command if its size allows.
+// key starts over, with one command if its size allows. A caller that learns of each change, and
+// then reads the key again, can do without that check: see Postpone.
 //
 // Threads: one.
 class KeyReader {
  public:
   // Called before each pipeline. An error ends the reading.
   using OnStep = std::function<Status()>;
+  // Called before each further page of a key, with an estimate of the key's bytes. True ends the
+  // reading, and the key is neither returned nor left out. If there is such a function, pages are
+  // joined although the key may have changed between them.
+  using Postpone = std::function<bool(redis::Key key, redis::KeyType type, uint64_t bytes)>;
 
   KeyReader(SourceNode* node, OnStep on_step, LeftOut* left_out);
 
   // From now on next() does not scan, and reads only the keys that were named here.
-  void ask_for(std::span<const std::string> names);
+  void ask_for(std::span<const std::string> names, Postpone postpone);
   // Null at the end. As with SCAN, a key may come more than once.
   Result<std::unique_ptr<CopiedKey>> next();
 
@@ -92,6 +97,7 @@ class KeyReader {
   void take_field_deadlines(Reading& reading, std::span<redis::Element> fields, const Reply& times,
                             const Reply& lifetimes);
   Status read_watched(Reading& reading);
+  Status read_unless_postponed(Reading& reading);
   // Notes it if the source refuses to show them.
   Status copy_groups(CopiedKey& stream, uint64_t count);
   Result<std::unique_ptr<CopiedKey>> finish(Reading reading);
@@ -105,6 +111,7 @@ class KeyReader {
   const OnStep on_step_;
   LeftOut* const left_out_;
   bool scans_ = true;
+  Postpone postpone_;
   // These commands are not sent again once the server has refused them.
   bool asks_memory_ = true;
   bool asks_expiry_time_ = true;

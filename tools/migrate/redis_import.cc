@@ -1,11 +1,15 @@
 #include "tools/migrate/redis_import.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "base/limits.h"
 #include "base/try.h"
 #include "tools/io/index_lines.h"
 #include "tools/io/interrupt.h"
+#include "tools/io/units.h"
+#include "tools/migrate/key_count.h"
 
 namespace ashlar::tools::migrate {
 
@@ -25,6 +29,7 @@ Result<std::unique_ptr<RedisSource>> RedisSource::open(Options options) {
   ASHLAR_TRY_ASSIGN(source->indexes_,
                     choose_indexes(objects.indexes, kept.copies_indexes, kept.on_note));
   for (const KeySpace& space : source->survey_.key_spaces) source->total_keys_ += space.keys;
+  source->unsurveyed_keys_ = source->left_out_.key_count();
   return source;
 }
 
@@ -39,6 +44,7 @@ Result<bool> RedisSource::next(SourceEntry* read) {
   if (read_keys_ == 0 && left_out_.key_count() > 0) {
     return Status::invalid_argument("no key of " + options_.url.place() + " could be copied");
   }
+  if (!std::exchange(has_read_all_keys_, true)) ASHLAR_TRY(check_key_count());
   if (libraries_.empty()) return false;
   *read = {};
   read->entry.is_library = true;
@@ -72,6 +78,17 @@ Status RedisSource::read_key() {
 Status RedisSource::step() const {
   options_.on_progress(read_keys_, total_keys_);
   return interrupted() ? interrupted_error() : Status();
+}
+
+Status RedisSource::check_key_count() const {
+  ASHLAR_TRY_ASSIGN(const KeyCount counted, count_keys(survey_, connection_options_));
+  const uint64_t found = read_keys_ + left_out_.key_count() - unsurveyed_keys_;
+  if (counted.keys <= found) return {};
+  options_.on_note(
+      fmt::format("warning: the source counts {} but has listed {}; the others were created "
+                  "meanwhile, have expired, or are hidden from this user's SCAN",
+                  human_count(counted.keys, "key", "keys"), human_count(found)));
+  return {};
 }
 
 Status RedisSource::take_entry(JsonLine* entry) {

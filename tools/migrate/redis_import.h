@@ -52,6 +52,8 @@ class RedisSource final : public EntrySource {
   // Into copy_, which is null at the end.
   Status read_key();
   Status step() const;
+  // Warns if the source counts more keys than it has listed.
+  Status check_key_count() const;
   Status take_entry(JsonLine* entry);
 
   const Options options_;
@@ -68,6 +70,8 @@ class RedisSource final : public EntrySource {
   uint64_t offset_ = 0;  // the elements of copy_ that were handed out
   uint64_t read_keys_ = 0;
   uint64_t total_keys_ = 0;
+  uint64_t unsurveyed_keys_ = 0;  // in databases that are left out
+  bool has_read_all_keys_ = false;
 };
 
 }  // namespace ashlar::tools::migrate

@@ -1,7 +1,9 @@
 // Helpers for reading the RESP2 replies of the server that an import copies.
 #pragma once
 
+#include <charconv>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -27,6 +29,15 @@ inline std::string info_field(const Reply& info, std::string_view name) {
   if (at == std::string::npos) return "";
   const std::size_t begin = at + name.size() + 2;
   return info.text.substr(begin, info.text.find('\r', begin) - begin);
+}
+
+// The number after `label`; 0 if there is none.
+inline uint64_t number_after(const std::string& text, std::string_view label) {
+  uint64_t number = 0;
+  if (const std::size_t at = text.find(label); at != std::string::npos) {
+    std::from_chars(text.data() + at + label.size(), text.data() + text.size(), number);
+  }
+  return number;
 }
 
 // An error reply as a failure, or any other reply as one that the command never gives.

@@ -6,9 +6,23 @@
 #include <utility>
 
 #include "base/try.h"
+#include "remote/server_errors.h"
 #include "tools/io/interrupt.h"
 
 namespace ashlar::tools::migrate {
+namespace {
+
+Status describe_eviction(client::Connection& redis, Overview* overview) {
+  const client::Words commands[] = {{"INFO", "memory"}, {"INFO", "stats"}};
+  ASHLAR_TRY_ASSIGN(const std::vector<Reply> infos, redis.pipeline(commands));
+  const std::string policy = info_field(infos[0], "maxmemory_policy");
+  if (policy != "noeviction" && number_after(infos[0].text, "\nmaxmemory:") > 0)
+    overview->eviction_policy = printable(policy);
+  overview->evicted_keys += number_after(infos[1].text, "\nevicted_keys:");
+  return {};
+}
+
+}  // namespace
 
 ServerDataset::ServerDataset(client::Url url, client::ConnectionOptions options, bool allows_stale,
                              OnNote on_note)
@@ -22,7 +36,8 @@ Result<Overview> ServerDataset::inspect() {
   unsurveyed_.clear();
   ASHLAR_TRY_ASSIGN(
       survey_, survey_source(url_, options_, allows_stale_, on_note_, &objects_, &unsurveyed_));
-  Overview overview{.incarnation = survey_.layout_fingerprint};
+  Overview overview{.incarnation = survey_.layout_fingerprint,
+                    .denied_databases = survey_.denied_databases};
   for (const KeySpace& space : survey_.key_spaces) {
     overview.databases.insert(space.url.database);
     overview.keys += space.keys;
@@ -45,6 +60,7 @@ Status ServerDataset::describe_server(const client::Url& server, Overview* overv
   if (client::is_error(infos[0])) return unexpected("INFO", infos[0]);
   if (info_field(infos[0], "ashlar_version").empty()) {
     overview->kind = ServerKind::kRedis;
+    ASHLAR_TRY(describe_eviction(*connection, overview));
   } else if (info_field(infos[1], "ashlar_gateway") == "1") {
     overview->kind = ServerKind::kGateway;
     return {};
@@ -89,7 +105,7 @@ Status ServerDataset::with_reader(int database, const std::function<Status(Reade
 
 Status ServerDataset::read(int database, std::span<const std::string> names, const Visit& visit) {
   return with_reader(database, [&](Reader& reader) -> Status {
-    reader.keys->ask_for(names);
+    reader.keys->ask_for(names, postpone);
     while (true) {
       ASHLAR_TRY_ASSIGN(const auto copy, reader.keys->next());
       if (copy == nullptr) return {};
@@ -113,9 +129,35 @@ Result<Names> ServerDataset::find_missing(int database, Names names) {
   return missing;
 }
 
+Result<std::string> ServerDataset::read_range(redis::Key key, uint64_t offset, uint64_t bytes) {
+  const std::string name(key.name);
+  std::string part;
+  ASHLAR_TRY(with_reader(key.database, [&](Reader& reader) -> Status {
+    const client::Request range[] = {read_of(
+        name, {"GETRANGE", name, std::to_string(offset), std::to_string(offset + bytes - 1)})};
+    ASHLAR_TRY_ASSIGN(std::vector<Reply> replies, reader.node->pipeline(range));
+    if (client::error_kind(replies[0]) == client::ErrorKind::kNoPermission) {
+      ASHLAR_TRY_ASSIGN(replies, reader.node->pipeline({{read_of(name, {"GET", name})}}));
+      if (!client::is_error(replies[0])) replies[0].text.erase(0, offset);
+    }
+    if (client::error_kind(replies[0]) == client::ErrorKind::kWrongType) return {};
+    part = replies[0].text.substr(0, bytes);
+    return remote::status_of_reply(replies[0], url_.place());
+  }));
+  return part;
+}
+
+Result<KeyCount> ServerDataset::count() {
+  ASHLAR_TRY_ASSIGN(KeyCount count, count_keys(survey_, options_));
+  // These keys are named as left out already.
+  for (uint64_t* const keys : {&count.keys, &count.lasting})
+    *keys -= std::min(*keys, unscanned_.key_count());
+  return count;
+}
+
 uint64_t ServerDataset::describe_left_out(std::vector<std::string>* lines) const {
   uint64_t keys = 0;
-  for (const LeftOut* const left_out : {&unsurveyed_, &unscanned_, &unread}) {
+  for (const LeftOut* const left_out : {&unsurveyed_, &unscanned_, &unread, &unlisted}) {
     std::ranges::move(left_out->lines(), std::back_inserter(*lines));
     keys += left_out->key_count();
   }

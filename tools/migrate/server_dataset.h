@@ -20,6 +20,8 @@ class ServerDataset final : public Dataset {
   Scan scan(int database) override;
   Status read(int database, std::span<const std::string> names, const Visit& visit) override;
   Result<Names> find_missing(int database, Names names) override;
+  Result<std::string> read_range(redis::Key key, uint64_t offset, uint64_t bytes) override;
+  Result<KeyCount> count() override;
 
   const client::Url& url() const { return url_; }
   const client::ConnectionOptions& options() const { return options_; }

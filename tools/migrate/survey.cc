@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 #include <sstream>
 #include <utility>
@@ -18,29 +17,6 @@ namespace {
 constexpr int kMostProbedDatabases = 4096;
 // A primary pings its replicas every 10 s, and they notice its silence only after 60 s.
 constexpr uint64_t kMaximumPrimarySilenceSeconds = 15;
-
-// The number after `label`; 0 if there is none.
-uint64_t number_after(const std::string& line, std::string_view label) {
-  uint64_t number = 0;
-  if (const std::size_t at = line.find(label); at != std::string::npos) {
-    std::from_chars(line.data() + at + label.size(), line.data() + line.size(), number);
-  }
-  return number;
-}
-
-// A line reads "db3:keys=10,expires=0,avg_ttl=0,subexpiry=0".
-std::vector<KeySpace> listed_databases(const std::string& info, client::Url url) {
-  std::vector<KeySpace> found;
-  std::istringstream lines(info);
-  for (std::string line; std::getline(lines, line);) {
-    if (!line.starts_with("db")) continue;
-    url.database = static_cast<int>(std::min<uint64_t>(number_after(line, "db"), INT32_MAX));
-    const bool has_field_expiry =
-        number_after(line, "subexpiry=") > 0 || number_after(line, "volatile_items=") > 0;
-    found.push_back({url, number_after(line, ":keys="), has_field_expiry});
-  }
-  return found;
-}
 
 // For a user without INFO. Asks for one database after another, until there is none.
 Result<std::vector<KeySpace>> probed_databases(client::Connection& connection, client::Url url,
@@ -89,7 +65,7 @@ Status find_server_objects(client::Connection& connection, const OnNote& on_note
 
 Result<std::vector<KeySpace>> databases_of(const client::Url& url,
                                            const client::ConnectionOptions& options,
-                                           const OnNote& on_note, LeftOut* left_out) {
+                                           const OnNote& on_note) {
   ASHLAR_TRY_ASSIGN(const auto connection, client::Connection::open(url, options));
   // A server that is still loading, for example, lists only some of its keys.
   ASHLAR_TRY_ASSIGN(const Reply scanned, connection->call({"SCAN", "0", "COUNT", "1"}));
@@ -102,16 +78,12 @@ Result<std::vector<KeySpace>> databases_of(const client::Url& url,
     if (url.names_database && database != url.database) continue;
     if (database != url.database) {
       ASHLAR_TRY_ASSIGN(const Reply reply, connection->call({"SELECT", std::to_string(database)}));
-      if (client::error_kind(reply) == client::ErrorKind::kNoPermission) {
-        left_out->add_database("keys in databases that the user may not select", database,
-                               space.keys);
-        continue;
-      }
+      space.is_denied = client::error_kind(reply) == client::ErrorKind::kNoPermission;
     }
     usable.push_back(std::move(space));
   }
   // Some servers count their keys only now and then.
-  if (usable.empty()) usable.push_back({url});
+  if (std::ranges::all_of(usable, &KeySpace::is_denied)) usable.push_back({url});
   return usable;
 }
 
@@ -158,12 +130,17 @@ Result<Survey> survey_servers(const std::vector<client::Url>& servers,
                               LeftOut* left_out) {
   Survey survey;
   for (const client::Url& server : servers) {
-    ASHLAR_TRY_ASSIGN(const auto spaces, databases_of(server, options, on_note, left_out));
+    ASHLAR_TRY_ASSIGN(const auto spaces, databases_of(server, options, on_note));
     for (const KeySpace& space : spaces) {
-      if (space.url.database < redis::kDatabaseCount) {
+      const std::string name = fmt::format("database {}", space.url.database);
+      if (space.is_denied) {
+        left_out->add_keys("keys in databases that the user may not select", name, space.keys);
+        survey.denied_databases.insert(space.url.database);
+      } else if (space.url.database < redis::kDatabaseCount) {
         survey.key_spaces.push_back(space);
+        survey.parts.push_back(space.url);
       } else if (space.keys > 0) {
-        left_out->add_database("keys in databases above 15", space.url.database, space.keys);
+        left_out->add_keys("keys in databases above 15", name, space.keys);
       }
     }
   }
@@ -204,7 +181,7 @@ Result<Survey> survey_ashlar_cluster(client::Connection& connection, const clien
   for (const KeySpace& space : leaders.key_spaces) whole.keys += space.keys;
   ASHLAR_TRY_ASSIGN(const Reply tried, connection.call({"SCAN", "0", "COUNT", "1", "ALLSHARDS"}));
   whole.scans_all_shards = client::error_kind(tried) != client::ErrorKind::kInvalidArgument;
-  return Survey{{whole}, {}};
+  return Survey{{whole}, {}, leaders.parts};
 }
 
 // Empty if the server is a primary, or a replica that follows one.
@@ -239,6 +216,20 @@ std::string identity_of(const client::Url& url, const net::TlsContext* tls) {
 }
 
 }  // namespace
+
+// A line reads "db3:keys=10,expires=0,avg_ttl=0".
+std::vector<KeySpace> listed_databases(const std::string& info, client::Url url) {
+  std::vector<KeySpace> found;
+  std::istringstream lines(info);
+  for (std::string line; std::getline(lines, line);) {
+    if (!line.starts_with("db")) continue;
+    url.database = static_cast<int>(std::min<uint64_t>(number_after(line, "db"), INT32_MAX));
+    found.push_back({.url = url,
+                     .keys = number_after(line, ":keys="),
+                     .expiring_keys = number_after(line, ",expires=")});
+  }
+  return found;
+}
 
 Result<Survey> survey_source(const client::Url& url, const client::ConnectionOptions& options,
                              bool allows_stale, const OnNote& on_note, ServerObjects* objects,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,8 @@ namespace ashlar::tools::migrate {
 struct KeySpace {
   client::Url url;  // with the database
   uint64_t keys = 0;
+  uint64_t expiring_keys = 0;
+  bool is_denied = false;   // the user may not select it
   SlotSet skipped_slots{};  // whose keys another KeySpace covers
   // Whether its SCAN rightly lists keys of slots that the server does not own.
   bool lists_foreign_keys = false;
@@ -25,6 +28,8 @@ struct KeySpace {
 struct Survey {
   std::vector<KeySpace> key_spaces;  // to be read in this order
   std::string layout_fingerprint;    // empty unless it is a Redis Cluster
+  std::vector<client::Url> parts{};  // each database of each server that has keys of its own
+  std::set<int> denied_databases{};  // have keys, but the user may not select them
 };
 
 // What a server has besides keys.
@@ -40,6 +45,9 @@ struct ServerObjects {
 Result<Survey> survey_source(const client::Url& url, const client::ConnectionOptions& options,
                              bool allows_stale, const OnNote& on_note, ServerObjects* objects,
                              LeftOut* left_out);
+
+// The databases in the reply of INFO keyspace.
+std::vector<KeySpace> listed_databases(const std::string& info, client::Url url);
 
 // kBusy if the server is a replica that is not known to follow its primary.
 Status check_replica_link(client::Connection& connection, const client::Url& url);

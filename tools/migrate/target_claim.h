@@ -4,14 +4,16 @@
 #include <cstdint>
 #include <string>
 
+#include "tools/migrate/ledger.h"
 #include "tools/migrate/server_dataset.h"
 
 namespace ashlar::tools::migrate {
 
 // An import marks an empty target before it writes anything else, and removes the marker when it
 // has drained. So a killed import can be run again, while a finished one cannot erase what the
-// application has written since. The marker is a string of three lines: the source's address, a
-// hash of its incarnation, and a random number of the process that has the claim.
+// application has written since. The marker begins with three lines: the source's address, a hash
+// of its incarnation, and a random number of the process that has the claim. The Ledger follows,
+// which tells the import's keys from those that others have written.
 //
 // A refusal is kInvalidArgument.
 //
@@ -19,29 +21,40 @@ namespace ashlar::tools::migrate {
 // Threads:   one.
 class TargetClaim {
  public:
-  // With `replaces`, the first take() accepts any target.
-  TargetClaim(ServerDataset* source, Dataset* target, KeyWriter* writer, bool replaces);
+  // With `replaces`, the first take() accepts any target, and no take() minds others' keys.
+  // review() needs no `writer`.
+  TargetClaim(ServerDataset* source, Dataset* target, KeyWriter* writer, bool replaces,
+              const OnNote& on_note);
 
   // Before each scan of both sides. It also refuses a source that has restarted with far fewer keys
-  // than the target has, which may then hold the only copy.
+  // than the target has, which may then hold the only copy, and a target with a value that neither
+  // the ledger nor the source has. For that it reads all keys of the target.
   Status take(const Overview& source);
+  // Refuses what take() would, and writes nothing. Returns the entries of the target's keys.
+  Result<LedgerEntries> review(const Overview& source);
   // Fails if this process has lost the claim, or if another import is filling the source.
   Status check();
-  Status release();
+  Status release() { return ledger_.erase(); }
+  Ledger& ledger() { return ledger_; }
 
  private:
-  // Empty if there is none.
-  Result<std::string> read_marker();
+  std::string origin_of(const Overview& source) const;
+  Status check_origin(const Overview& source, const std::string& header);
+  // For keys of the target that the ledger lacks.
+  Status check_unrecorded(const InspectedDataset& source, int database, const Names& names,
+                          const KeyDigests& found, bool has_ledger);
   Status check_source();
   Result<bool> has_more_keys_than(uint64_t count);
 
   ServerDataset& source_;
   Dataset& target_;
-  KeyWriter& writer_;
   const redis::Key key_;
   const std::string source_line_;
   const std::string own_line_;
   const bool replaces_;
+  const OnNote on_note_;
+  Ledger ledger_;
+  bool has_warned_of_overwriting_ = false;
   bool is_taken_ = false;
 };
 

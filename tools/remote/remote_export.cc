@@ -196,7 +196,10 @@ Result<bool> visit_chunk(Link& link, int database, std::vector<ListedKey> chunk,
   for (ListedKey& key : chunk) {
     if (key.type == redis::KeyType::kNone) continue;
     ASHLAR_TRY_ASSIGN(const bool goes_on,
-                      visit({{database, key.name}, key.type, key.expires_at_ms, key.size,
+                      visit({{database, key.name},
+                             key.type,
+                             key.expires_at_ms,
+                             key.size,
                              std::move(key.value),
                              std::bind_front(visit_elements, std::ref(link), std::ref(key))}));
     if (!goes_on) return false;

@@ -36,8 +36,8 @@ std::string time_argument(uint64_t at_ms) {
 // A new name that starts like `key`, and so falls under the same ACL rules, in the same hash slot.
 std::string scratch_name(std::string_view key) {
   const int slot = redis::hash_slot(key);
-  const std::string stem = fmt::format("{}:ashlar-import:{:08x}:", key.substr(0, kScratchStemBytes),
-                                       std::random_device()());
+  const std::string stem = fmt::format("{}{}{:08x}:", key.substr(0, kScratchStemBytes),
+                                       kScratchInfix, std::random_device()());
   for (uint64_t number = 0;; ++number) {
     std::string name = stem + std::to_string(number);
     if (redis::hash_slot(name) == slot) return name;
@@ -71,6 +71,11 @@ class RemoteKeyWriter final : public KeyWriter {
     if (expires_at_ms != 0) words.insert(words.end(), {"PXAT", time_argument(expires_at_ms)});
     part_bytes_ = value.size();
     return enqueue({std::move(words)});
+  }
+
+  Status put_range(redis::Key key, uint64_t offset, std::string_view bytes) override {
+    ASHLAR_TRY(begin(key, redis::KeyType::kString, 0));
+    return enqueue({{"SETRANGE", name_, std::to_string(offset), std::string(bytes)}});
   }
 
   Status put_library(std::string_view code) override {
