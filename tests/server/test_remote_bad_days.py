@@ -102,6 +102,9 @@ class Day(contextlib.ExitStack):
         self.import_again("--verify")
 
     def replace(self):
+        self.kill()
+        if b" replacing\n" in self.target("GETRANGE", MARKER, 0, 99):
+            self.target("DEL", MARKER)
         self.import_again("--replace")
 
     def kill(self):

@@ -217,6 +217,21 @@ def test_a_rerun_stops_before_it_undoes_what_others_have_written(start, tmp_path
     assert "warning" not in move.messages
 
 
+def test_a_repeated_replace_spares_what_others_have_written_since(start):
+    source, target = start(), start()
+    send(source.connect(), ["SET", "key", 1])
+    app = target.connect()
+    send(app, ["SET", "old", 1])
+    kill_a_move(target.port, source.port, "--replace")
+    send(app, ["SET", "order", 1])
+    assert IN_USE in refusal(target.port, source.port, "--replace")
+    assert app("EXISTS", "order", "old") == 1
+    send(app, ["DEL", "ashlar:import"])
+    with Move(target.port, source.port, "--replace", "--verify").follows() as move:
+        move.finish()
+    assert app("KEYS", "*") == [b"key"]
+
+
 def test_a_new_scan_spares_what_others_have_written(start, link):
     source, target = start(), start()
     to_source = link(Proxy(source.port))

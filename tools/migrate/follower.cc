@@ -91,6 +91,8 @@ Result<bool> Follower::step() {
   }
   ASHLAR_TRY(copy_batch());
   if (!is_complete_ && passes_.empty() && copied_until_ > passes_end_) {
+    ASHLAR_TRY(inspect());
+    if (watch_ == nullptr || !passes_.empty()) return false;
     ASHLAR_TRY(check_listing());
     if (watch_ == nullptr) return false;
     ASHLAR_TRY(options_.on_complete());

@@ -14,11 +14,13 @@
 namespace ashlar::tools::migrate {
 namespace {
 
+constexpr std::string_view kReplacing = " replacing";
+
 Status written_by_others(std::string_view what) {
   return Status::invalid_argument(fmt::format(
       "the target has {}, which neither the source nor the import's record has, so the target may "
       "be in use; if it is, delete its key {}, and do not import again; otherwise --replace "
-      "overwrites or deletes all keys",
+      "overwrites or deletes all keys; to repeat a --replace, delete that key first",
       what, kMarkerKey));
 }
 
@@ -32,7 +34,7 @@ TargetClaim::TargetClaim(ServerDataset* source, Dataset* target, KeyWriter* writ
       source_line_(
           fmt::format("{}{}\n", source->url().place(),
                       source->url().names_database ? fmt::format("/{}", key_.database) : "")),
-      own_line_(fmt::format("\n{:08x}\n", std::random_device()())),
+      own_line_(fmt::format("\n{:08x}{}\n", std::random_device()(), replaces ? kReplacing : "")),
       replaces_(replaces),
       on_note_(on_note),
       ledger_(target, writer, key_, on_note) {}
@@ -52,6 +54,10 @@ Result<LedgerEntries> TargetClaim::review(const Overview& source) {
   ASHLAR_TRY(is_taken_ ? check() : check_source());
   ASHLAR_TRY_ASSIGN(Marker marker, ledger_.load());
   if (is_taken_ || !replaces_) ASHLAR_TRY(check_origin(source, marker.header));
+  // A repeated command does not extend to what others have written since the first.
+  const bool is_repeated = !is_taken_ && marker.entries &&
+                           marker.header.starts_with(source_line_) &&
+                           marker.header.ends_with(fmt::format("{}\n", kReplacing));
   LedgerEntries entries;
   if (!ledger_.is_recording()) return entries;
   if (marker.entries) std::ranges::sort(*marker.entries);
@@ -70,7 +76,7 @@ Result<LedgerEntries> TargetClaim::review(const Overview& source) {
       const bool is_recorded = marker.entries && has_entry(*marker.entries, entry);
       if (!is_recorded && name.find(kScratchInfix) == std::string::npos) names.push_back(name);
     }
-    if (replaces_) return {};
+    if (replaces_ && !is_repeated) return {};
     if (target_.unread.key_count() > 0) return written_by_others("a key that cannot be read");
     return check_unrecorded({source_, source}, database, names, found, marker.entries.has_value());
   }));

@@ -12,8 +12,8 @@ namespace ashlar::tools::migrate {
 // An import marks an empty target before it writes anything else, and removes the marker when it
 // has drained. So a killed import can be run again, while a finished one cannot erase what the
 // application has written since. The marker begins with three lines: the source's address, a hash
-// of its incarnation, and a random number of the process that has the claim. The Ledger follows,
-// which tells the import's keys from those that others have written.
+// of its incarnation, and a random number of the process that has the claim, with a word if it
+// replaces. The Ledger follows, which tells the import's keys from those that others have written.
 //
 // A refusal is kInvalidArgument.
 //
@@ -21,8 +21,8 @@ namespace ashlar::tools::migrate {
 // Threads:   one.
 class TargetClaim {
  public:
-  // With `replaces`, the first take() accepts any target, and no take() minds others' keys.
-  // review() needs no `writer`.
+  // With `replaces`, the first take() accepts any target, and no take() minds others' keys, unless
+  // the marker is that of the same command. review() needs no `writer`.
   TargetClaim(ServerDataset* source, Dataset* target, KeyWriter* writer, bool replaces,
               const OnNote& on_note);
 
