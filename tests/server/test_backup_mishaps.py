@@ -1,4 +1,4 @@
-"""Backups on an operator's bad day: cleared, rolled back, damaged and full folders, and cut links."""
+"""Backups on an operator's bad day: cleared, older, damaged and full folders, and cut links."""
 import datetime
 import os
 import pathlib
@@ -352,7 +352,8 @@ def test_times_are_read_as_they_are_meant(server, follow, monkeypatch):
     local = second.astimezone(datetime.timezone(datetime.timedelta(hours=-7)))
     for moment in local.isoformat(), logged, f"time={logged}":
         assert restored("backups", "--to", moment) == ("1", "")
-    assert "old enough" in ashlar("restore", "backups", "x", "--to", "10 minutes ago", code=1).stderr
+    early = ashlar("restore", "backups", "x", "--to", "10 minutes ago", code=1)
+    assert "old enough" in early.stderr
     assert "For the past write '10m ago'" in restored("backups", "--to", "10m")[1]
 
 
@@ -409,8 +410,8 @@ def test_a_private_cluster_with_a_full_backup_disk(small_disk, mount, make_clust
     cluster.nodes[0].dir.chmod(0o700)
     url, client = f"redis://127.0.0.1:{cluster.nodes[0].gateway_port}", cluster.nodes[0].gateway()
     for number in 1, 2, 3, 4:
-        send(client, ("MSET", "n", number, *(w for key in "abcd" for w in (key, os.urandom(99999)))),
-             ("ASH.COMPACT",))
+        values = [word for key in "abcd" for word in (key, os.urandom(99999))]
+        send(client, ("MSET", "n", number, *values), ("ASH.COMPACT",))
         if number == 4:
             fill_disk(small_disk / "filler")
         ashlar(url, "backup", "--keep", 1 if number == 4 else 9)
