@@ -88,10 +88,11 @@ void UploadRunner::note_any_change() {
   wake_.notify_all();
 }
 
-// The bucket has the parts unless the command lags, so it can wait for the merged files.
+// The merged files can wait if the bucket has their parts. A run over the whole folder may just be
+// sending those, whatever an earlier follower has uploaded.
 void UploadRunner::note_merge(uint64_t until_us) {
   const Locked lock(mutex_);
-  if (uploaded_us_ > until_us && ++merges_ < kMergesPerUpload) return;
+  if (!is_running_unlisted_ && uploaded_us_ > until_us && ++merges_ < kMergesPerUpload) return;
   pending_.add({.is_unlisted = true});
   wake_.notify_all();
 }
@@ -126,11 +127,12 @@ void UploadRunner::run(const std::stop_token& stop) {
     const Changes changes = std::exchange(pending_, {});
     const uint64_t backed_up_us = backed_up_us_;
     is_running_ = true;
+    is_running_unlisted_ = changes.is_unlisted;
     if (changes.is_unlisted) merges_ = 0;
     lock.unlock();
     const Status status = run_command(changes, stop);
     lock.lock();
-    is_running_ = false;
+    is_running_ = is_running_unlisted_ = false;
     if (status.ok()) {
       uploaded_us_ = pending_.is_empty() ? backed_up_us_ : backed_up_us;
       pause = kFirstUploadPause;

@@ -58,6 +58,7 @@ class UploadRunner {
   Changes pending_ ASHLAR_GUARDED_BY(mutex_);
   int merges_ ASHLAR_GUARDED_BY(mutex_) = 0;  // since the command last saw the whole folder
   bool is_running_ ASHLAR_GUARDED_BY(mutex_) = false;
+  bool is_running_unlisted_ ASHLAR_GUARDED_BY(mutex_) = false;
   bool is_finishing_ ASHLAR_GUARDED_BY(mutex_) = false;
   Status final_failure_ ASHLAR_GUARDED_BY(mutex_);
   uint64_t backed_up_us_ ASHLAR_GUARDED_BY(mutex_) = 0;
