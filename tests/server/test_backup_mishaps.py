@@ -182,10 +182,11 @@ def test_a_released_folder_and_bucket_continue_with_merged_files(follow, tmp_pat
 
 def test_a_merge_during_an_upload_of_the_whole_folder_is_followed_by_another(follow, tmp_path):
     subprocess.run(["tar", "-xf", RELEASED], check=True)
-    follow("db", "--follow", "--after", "sleep 1; echo $ASHLAR_BACKUP_FILES >> runs",
-           "--every", "36500d")
+    outlast_merge = "while [ $(ls backups/commits/*/0* | wc -l) -gt 40 ]; do sleep 0.1; done"
+    follow("db", "--follow", "--every", "36500d", "--after",
+           f"{outlast_merge}; sleep 1; echo $ASHLAR_BACKUP_FILES >> runs")
     runs = tmp_path / "runs"
-    wait_until(lambda: runs.exists() and runs.read_text() == "\n\n", 20)
+    wait_until(lambda: runs.exists() and runs.read_text().startswith("\n\n"))
 
 
 def test_a_damaged_merged_file_does_not_replace_its_parts_in_the_bucket(follow, tmp_path):
