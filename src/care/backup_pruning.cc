@@ -70,7 +70,9 @@ Result<std::size_t> prune_backups(Env& env, const std::string& folder, uint64_t 
     while (expired > 0 && !replaces_previous(expired)) --expired;
   }
   ASHLAR_TRY(remove_backups(env, folder, [&](const BackupInfo& backup) {
-    return backup.database_id == database_id && backup.number < bases[expired].number;
+    // A damaged backup goes only with a later one that has expired: a bucket may have it intact.
+    return expired > 0 && backup.database_id == database_id &&
+           backup.number < bases[expired].number;
   }));
   ASHLAR_TRY_ASSIGN(const uint64_t last,
                     prune_commit_files(env, log, std::span(bases).subspan(expired)));

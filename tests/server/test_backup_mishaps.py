@@ -103,9 +103,10 @@ def test_the_bucket_loses_only_what_is_pruned():
     flip_a_bit(next(pathlib.Path("backups/000002").glob("MANIFEST*")))
     shell("echo junk >> backups/000003/CURRENT")
     upload(4)
-    assert in_bucket() == [[1, 2, 3, 4]]
-    upload(5, keep=2)
-    assert in_bucket() == [[4, 5]]
+    upload(5)
+    assert in_bucket() == [[1, 2, 3, 4, 5]]
+    upload(6, keep=2)
+    assert in_bucket() == [[5, 6]]
     [subfolder] = pathlib.Path("bucket").iterdir()
     assert sorted(os.listdir(subfolder / "shared")) == sorted(os.listdir("backups/shared"))
 

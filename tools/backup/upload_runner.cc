@@ -133,6 +133,8 @@ void UploadRunner::run(const std::stop_token& stop) {
     const Status status = run_command(changes, stop);
     lock.lock();
     is_running_ = is_running_unlisted_ = false;
+    // Pruning may have removed its files under it, so the next run decides.
+    if (!status.ok() && is_finishing_ && pending_.is_unlisted) continue;
     if (status.ok()) {
       uploaded_us_ = pending_.is_empty() ? backed_up_us_ : backed_up_us;
       pause = kFirstUploadPause;
