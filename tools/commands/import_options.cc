@@ -133,6 +133,7 @@ std::vector<CommandOption> import_options() {
   return {{"--key", "FIELDS", "make each key of these fields, as id,year (_id, id or key)"},
           {"--prefix", "TEXT", "put TEXT before each key"},
           {"--number", "", "number the documents, after the highest number in use"},
+          {"--integer-keys", "", "make the key 1 of the id 1.0"},
           {"--array", "FIELD", "JSON: the documents are in this array, as in {\"users\": […]}"},
           {"--members", "FIELD", "JSON: this object maps keys to documents; . is the outermost"},
           {"--format", "FORMAT", "json, jsonl, csv, tsv, or entries for the lines of an export"},
@@ -183,6 +184,7 @@ Result<SourceOptions> read_source_options(const Arguments& arguments) {
       options.guesses_as_0_2 ? std::string(arguments.value("--key")) : arguments.list("--key");
   options.key_prefix = arguments.value("--prefix");
   options.numbers_keys = arguments.has("--number");
+  options.has_integer_keys = arguments.has("--integer-keys");
   options.skips_bad = arguments.has("--skip-bad");
   if (arguments.has("--format")) {
     ASHLAR_TRY(read_source_format(arguments.value("--format"), &options));

@@ -90,7 +90,7 @@ void ColumnSurvey::add_other(std::string_view cell, uint64_t line) {
     ++booleans_;
   } else if ((cell[0] == '{' || cell[0] == '[') && check_json_document(cell).ok()) {
     ++containers_;
-  } else if (is_amount(cell)) {
+  } else if (is_amount(cell) || cell.find_first_not_of("０１２３４５６７８９．，") == cell.npos) {
     ++amounts_;
     remember(cell, line, &amount_);
   }
@@ -174,8 +174,8 @@ std::string ColumnSurvey::doubt(std::string_view name, ColumnType type,
 std::string ColumnSurvey::doubt_about_text(std::string_view name, const DecimalHints& hints) const {
   if (amount_.line != 0 && (amounts_ + numbers_) * 2 > cells_) {
     return fmt::format(
-        "{} in line {} has a unit, a currency or an accounting sign; save it as plain numbers to "
-        "compare them",
+        "{} in line {} has a unit, a currency, an accounting sign or full-width digits; save it as "
+        "plain numbers to compare them",
         amount_.text, amount_.line);
   }
   using Verdict = CodeSurvey::Verdict;

@@ -60,6 +60,7 @@ class CsvSource : public EntrySource {
 
   Result<bool> next(SourceEntry* read) override {
     ASHLAR_TRY_ASSIGN(const bool found, rows_.next(&row_));
+    if (!found) keys_.finish();
     if (!found) return false;
     read->line = row_.line;
     read->problem = check_row(rows_);
@@ -94,7 +95,8 @@ class CsvSource : public EntrySource {
     for (const std::size_t& column : key_columns_) {
       append_key_part(columns_.text_of(row_.cells[column]), &column == &key_columns_.back(), &id);
     }
-    return keys_.from_field(layout_.header[key_columns_[0]], id);
+    const std::string& field = layout_.header[key_columns_[0]];
+    return keys_.from_field(field, id, find_name(options_.text_columns, field).has_value());
   }
 
   Status survey_key(KeySurvey* ids) const {

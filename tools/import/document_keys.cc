@@ -19,6 +19,13 @@ bool looks_rounded(std::string_view id) {
   return id.find('+') != std::string_view::npos && spell_number(id).has_value();
 }
 
+// Turns 1.0 into 1. 1.000 may be a thousand, and stays.
+std::string_view as_integer(std::string_view id) {
+  const std::string_view integer = id.substr(0, id.find_first_of(".,"));
+  const std::string_view rest = id.substr(integer.size());
+  return (rest == ".0" || rest == ",0" || rest == ".00") && spell_number(integer) ? integer : id;
+}
+
 }  // namespace
 
 bool equal_ignoring_case(std::string_view a, std::string_view b) {
@@ -113,9 +120,13 @@ void append_key_part(std::string_view part, bool is_last, std::string* id) {
 KeyMaker::KeyMaker(const SourceOptions& options, OnNote on_note)
     : options_(options), on_note_(std::move(on_note)) {}
 
-std::string KeyMaker::from_field(std::string_view field, std::string_view id) {
+std::string KeyMaker::from_field(std::string_view field, std::string_view id, bool is_text) {
   std::string key = options_.key_prefix;
-  key += id;
+  key += options_.has_integer_keys ? as_integer(id) : id;
+  if (!is_text && !has_fractions_ && id.find_first_of(".,") != std::string_view::npos) {
+    has_fractions_ = as_integer(id) == id;
+    if (float_id_.empty()) float_id_ = id;
+  }
   if (++count_ == 1 && options_.key_field.empty()) {
     on_note_(fmt::format(
         "keys come from the field {}, starting with {}; --key FIELD chooses another{}",
@@ -128,6 +139,12 @@ std::string KeyMaker::from_field(std::string_view field, std::string_view id) {
                          quoted_excerpt(id)));
   }
   return key;
+}
+
+void KeyMaker::finish() const {
+  if (float_id_.empty() || has_fractions_ || options_.has_integer_keys) return;
+  on_note_(fmt::format("warning: keys such as {} have a fraction; --integer-keys makes that {}",
+                       float_id_, as_integer(float_id_)));
 }
 
 }  // namespace ashlar::tools

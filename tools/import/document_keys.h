@@ -53,13 +53,17 @@ class KeyMaker {
   KeyMaker(const SourceOptions& options, OnNote on_note);
 
   // The key for the text `id` in `field`. The first call names the field, if it was a guess.
-  std::string from_field(std::string_view field, std::string_view id);
+  std::string from_field(std::string_view field, std::string_view id, bool is_text);
+  // Call it after the last key. Warns if ids that are not text were whole numbers such as 1.0.
+  void finish() const;
 
  private:
   const SourceOptions& options_;
   const OnNote on_note_;
   uint64_t count_ = 0;
   bool has_warned_ = false;
+  std::string float_id_;        // the first such as 1.0
+  bool has_fractions_ = false;  // an id such as 1.1 shows that 1.0 is meant
 };
 
 }  // namespace ashlar::tools

@@ -55,6 +55,7 @@ Status JsonKeyFields::choose(std::string_view document) {
 Result<std::string> JsonKeyFields::read_id(std::string_view document) {
   if (fields_.empty()) ASHLAR_TRY(choose(document));
   std::string id;
+  is_text_ = true;
   for (const std::string& field : fields_) {
     const std::string_view json = field_value(document, field);
     if (const auto flaw = id_flaw(field, json, fields_.size() > 1); !flaw.empty()) {
@@ -63,6 +64,7 @@ Result<std::string> JsonKeyFields::read_id(std::string_view document) {
                       "leave such documents out with --skip-bad",
                       quoted_excerpt(field), flaw));
     }
+    is_text_ = is_text_ && json[0] == '"';
     append_key_part(
         json[0] == '"' ? unescape_json(json.substr(1, json.size() - 2)) : std::string(json),
         &field == &fields_.back(), &id);

@@ -21,12 +21,14 @@ class JsonKeyFields {
   Result<std::string> read_id(std::string_view document);
   // Empty until a document has had the fields.
   const std::vector<std::string>& names() const { return fields_; }
+  bool is_text() const { return is_text_; }  // whether the last id was made of strings only
 
  private:
   Status choose(std::string_view document);
 
   std::string_view key_field_;
   std::vector<std::string> fields_;
+  bool is_text_ = false;
 };
 
 // A sentence that names the arrays of objects in {"users": [{…}, {…}]}; empty if there are none.

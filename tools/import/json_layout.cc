@@ -4,12 +4,14 @@
 
 #include <algorithm>
 #include <cctype>
+#include <set>
 
 #include "base/try.h"
 #include "tools/import/document_keys.h"
 #include "tools/import/json_fields.h"
 #include "tools/import/wrapped_array.h"
 #include "tools/io/json_text.h"
+#include "tools/io/units.h"
 
 namespace ashlar::tools {
 namespace {
@@ -81,6 +83,43 @@ std::string find_document_map(std::string_view object) {
   return count_object_members(only.value()) > 1 ? only.name() : ".";
 }
 
+// Whether the members of `object` are columns: objects with the same names, which are either row
+// numbers or hold values of one type in each column, but not of one type in all.
+bool holds_columns(std::string_view object) {
+  std::vector<std::string> rows;
+  std::set<char> types;  // the first byte of a value stands for its type
+  bool has_mixed_column = false;
+  for (JsonMembers columns(object); columns.next();) {
+    if (!columns.value().starts_with('{')) return false;
+    if (rows.empty()) rows = member_names(columns.value());
+    if (rows.empty() || rows != member_names(columns.value())) return false;
+    std::set<char> own;
+    for (JsonMembers cells(columns.value()); cells.next();) {
+      const char first = cells.value()[0];
+      if (first != 'n') own.insert(first == 'f' ? 't' : first == '"' || first > '9' ? first : '0');
+    }
+    has_mixed_column = has_mixed_column || own.size() > 1;
+    types.merge(own);
+  }
+  if (rows.size() > 1 && types.size() > 1 && !has_mixed_column) return true;
+  // Four digits are more likely a year, which is a usual name for a field.
+  if (rows.empty() || rows[0].size() == 4 || types == std::set{'{'}) return false;
+  return std::ranges::all_of(rows, [](auto& row) { return parse_integer(row).ok(); });
+}
+
+// Warns of the layouts of pandas' to_json() in which a row is not an object.
+void warn_of_data_frame(std::string_view object, const OnNote& on_note) {
+  const bool is_split = field_value(object, "columns").starts_with('[') &&
+                        field_value(object, "data").starts_with('[') &&
+                        arrays_of_objects(object).empty() && member_names(object).size() <= 3;
+  if (!is_split && !holds_columns(object)) return;
+  on_note(fmt::format(
+      "warning: the file looks like a pandas table with orient=\"{}\", whose rows do not become "
+      "documents; write it with orient=\"records\", or type: jq '{}' FILE | ashlar DB import -",
+      is_split ? "split" : "columns",
+      is_split ? "[.columns] + .data" : "(first(.[]) | keys_unsorted[]) as $i|map_values(.[$i])"));
+}
+
 void choose_array(const SingleObject& object, bool is_line, const OnNote& on_note,
                   SourceOptions* options) {
   const std::vector<std::string> data = data_beside_array(object);
@@ -105,6 +144,13 @@ Status find_json_layout(TextInput& input, const OnNote& on_note, SourceOptions* 
   ASHLAR_TRY_ASSIGN(const SingleObject object,
                     find_single_object(input.buffer(), options->key_field));
   if (object.text.empty()) return {};
+  const std::string_view json = is_json(object.text) ? object.text : "{}";
+  if (!field_value(json, "schema.pandas_version").empty()) {
+    options->array_name = "data";
+    on_note("the documents are the rows of a pandas table, as with --array data");
+    return {};
+  }
+  warn_of_data_frame(json, on_note);
   const bool is_line =
       ends_with_any(input.name(), {".jsonl", ".ndjson", ".jsonl.gz", ".ndjson.gz"});
   const bool is_wrapper = !object.array_name.empty() &&

@@ -139,6 +139,7 @@ class JsonSource : public EntrySource {
           "warning: the whole file is stored as one document; --array FIELD imports the "
           "elements of an array in it, and --members FIELD the members of an object");
     }
+    if (!found) keys_.finish();
     if (!found) return false;
     read->line = record_.start.line;
     read->problem = {};
@@ -241,7 +242,7 @@ class JsonSource : public EntrySource {
     if (is_numbered_) {
       on_note_(ids_.warning(fields_.names()[0], "the documents from there on"));
     } else {
-      read->entry.key = keys_.from_field(fields_.names()[0], *id);
+      read->entry.key = keys_.from_field(fields_.names()[0], *id, fields_.is_text());
     }
     return {};
   }

@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "tools/import/aof_files.h"
 #include "tools/import/csv_source.h"
+#include "tools/import/document_keys.h"
 #include "tools/import/gunzip.h"
 #include "tools/import/json_layout.h"
 #include "tools/import/json_objects.h"
@@ -75,6 +76,24 @@ std::string_view foreign_format(std::string_view sample) {
     }
   }
   return {};
+}
+
+// Returns a command that prints a table of the SQL dump; empty if the sample is no such dump.
+std::string_view sql_dump_advice(std::string_view sample) {
+  const auto starts = [&](std::initializer_list<std::string_view> words) {
+    const auto fits = [&](auto w) { return equal_ignoring_case(sample.substr(0, w.size()), w); };
+    return std::ranges::any_of(words, fits);
+  };
+  if (sample.find(";\n") == sample.npos && sample.find(";\r") == sample.npos) return {};
+  for (sample = after_white_space(sample);; sample = after_first_line(sample)) {
+    if (starts({"-- PostgreSQL database"})) return "restore it, and type: psql DATABASE --csv -c";
+    if (starts({"-- MySQL dump", "-- MariaDB dump", "-- phpMyAdmin", "/*!", "/*M!"}))
+      return "restore it, and type: mysql DATABASE --batch -e";
+    if (!starts({"--", "/*", "SET ", "USE "})) break;
+  }
+  const bool is_sql = starts({"PRAGMA ", "BEGIN;", "BEGIN TRANSACTION;", "START TRANSACTION;",
+                              "CREATE TABLE ", "CREATE DATABASE ", "DROP TABLE ", "INSERT INTO "});
+  return is_sql ? "for SQLite, type: sqlite3 -json :memory: '.read FILE'" : "";
 }
 
 // A title or a column name may start with a bracket too: [Draft], [2024] Sales.
@@ -145,6 +164,10 @@ Status complete_options(TextInput& input, const OnNote& on_note, SourceOptions* 
     return {};
   }
   ASHLAR_TRY_ASSIGN(options->format, guess_format(input));
+  if (const auto advice = sql_dump_advice(input.buffer().view()); !advice.empty()) {
+    on_note("warning: the file looks like an SQL dump, which import does not run; " +
+            std::string(advice) + " 'select * from TABLE' | ashlar DB import -");
+  }
   return options->format == SourceFormat::kJson ? find_json_layout(input, on_note, options)
                                                 : Status();
 }

@@ -29,6 +29,7 @@ struct SourceOptions {
   std::string members_name;    // this object maps keys to documents; "." is the outermost
   bool has_row_lines = false;  // each line is a JSON array of cells
   bool numbers_keys = false;
+  bool has_integer_keys = false;  // the id 1.0 makes the key 1
   bool skips_bad = false;
   // ASHLAR_COMPAT=0.2: a guessed key field counts as --key, and an object's only array as --array.
   // Quotes do not affect a column's type, and only plain numbers make it numeric.

@@ -156,7 +156,8 @@ class SingleObjectFinder {
       array_offset_ = offset;
     }
     has_ended_ = has_ended_ || event == Event::kEnd;
-    return !has_ended_ || arrays_ == 1 || has_inner_members_;
+    return !has_ended_ || arrays_ == 1 || has_inner_members_ ||
+           (!names_.empty() && names_[0] == "columns");
   }
 
   SingleObject finish(std::string_view text) const {

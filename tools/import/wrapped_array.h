@@ -23,8 +23,8 @@ struct SingleObject {
   std::vector<std::string> names;  // of its first members, nested ones included
 };
 
-// Finds the object, unless it has `key_field` (by default _id, id or key) itself or contains no
-// other object. It consumes nothing, and reads only as far as it must to rule that out.
+// Finds the object, unless it has `key_field` (by default _id, id or key) itself, or has neither an
+// inner object nor "columns" first. It consumes nothing, and reads only as far as it must.
 Result<SingleObject> find_single_object(ReadBuffer& buffer, std::string_view key_field);
 
 // Replaces all but the array `name` of each object by blanks, which keeps lines and columns.
