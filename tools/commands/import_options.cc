@@ -136,6 +136,7 @@ std::vector<CommandOption> import_options() {
           {"--integer-keys", "", "make the key 1 of the id 1.0"},
           {"--array", "FIELD", "JSON: the documents are in this array, as in {\"users\": […]}"},
           {"--members", "FIELD", "JSON: this object maps keys to documents; . is the outermost"},
+          {"--milliseconds", "", "JSON: store every $date as 2026-05-04T07:00:00.000Z"},
           {"--format", "FORMAT", "json, jsonl, csv, tsv, or entries for the lines of an export"},
           {"--encoding", "NAME", "such as windows-1252 (UTF-8 or UTF-16)"},
           {"--delimiter", "CHARACTER", "CSV: the character between cells, or tab"},
@@ -185,6 +186,7 @@ Result<SourceOptions> read_source_options(const Arguments& arguments) {
   options.key_prefix = arguments.value("--prefix");
   options.numbers_keys = arguments.has("--number");
   options.has_integer_keys = arguments.has("--integer-keys");
+  options.with_ms = arguments.has("--milliseconds");
   options.skips_bad = arguments.has("--skip-bad");
   if (arguments.has("--format")) {
     ASHLAR_TRY(read_source_format(arguments.value("--format"), &options));

@@ -214,7 +214,12 @@ class JsonSource : public EntrySource {
     }
     std::string& document = read->entry.value;
     document = compact_json(text);
-    if (document.find("{\"$") != std::string::npos) document = with_plain_values(document);
+    if (document.find("{\"$") == std::string::npos) return;
+    const std::string raw = std::exchange(document, with_plain_values(document, options_.with_ms));
+    if (options_.with_ms || has_noted_times_ || raw.find("$date") == std::string::npos) return;
+    has_noted_times_ = document != with_plain_values(raw, true);
+    if (has_noted_times_)
+      on_note_("note: --milliseconds stores each $date as Node does: 2026-05-04T07:00:00.000Z");
   }
 
   // A document without an id gets a problem. Errors are those of Spool.
@@ -268,6 +273,7 @@ class JsonSource : public EntrySource {
   KeySurvey ids_;
   std::vector<IndexInfo> indexes_;
   bool is_numbered_;
+  bool has_noted_times_ = false;
   bool lacks_id_ = false;            // the last document, although the key field is known
   bool may_hold_documents_ = false;  // the only object so far
 };

@@ -32,8 +32,8 @@ std::string_view member_value(std::string_view json, std::string_view name) {
   return {};
 }
 
-// As mongoexport writes dates: with milliseconds only if there are any.
-std::optional<std::string> date_text(int64_t ms) {
+// As mongoexport writes dates: with milliseconds only if there are any, or `with_ms`.
+std::optional<std::string> date_text(int64_t ms, bool with_ms) {
   if (ms < kFirstMsOfYear0 || ms >= kFirstMsOfYear10000) return std::nullopt;
   const std::chrono::sys_time<std::chrono::milliseconds> time{std::chrono::milliseconds(ms)};
   const auto midnight = std::chrono::floor<std::chrono::days>(time);
@@ -43,7 +43,7 @@ std::optional<std::string> date_text(int64_t ms) {
   return fmt::format("\"{:04}-{:02}-{:02}T{:02}:{:02}:{:02}{}Z\"", static_cast<int>(day.year()),
                      static_cast<unsigned>(day.month()), static_cast<unsigned>(day.day()),
                      clock.hours().count(), clock.minutes().count(), clock.seconds().count(),
-                     fraction == 0 ? "" : fmt::format(".{:03}", fraction));
+                     fraction == 0 && !with_ms ? "" : fmt::format(".{:03}", fraction));
 }
 
 // Reads the fields of a timestamp from left to right.
@@ -52,7 +52,7 @@ class TimestampReader {
   explicit TimestampReader(std::string_view text) : rest_(text) {}
 
   // Milliseconds since 1970 of "2024-01-12T09:30:00.5+01:00", whose offset may be Z or +0100.
-  std::optional<int64_t> read() {
+  std::optional<int64_t> read(bool drops_microseconds) {
     const int year = number(4, "-");
     const auto month = static_cast<unsigned>(number(2, "-"));
     const auto day = static_cast<unsigned>(number(2, "T "));
@@ -62,6 +62,7 @@ class TimestampReader {
     int64_t ms = number(2, "") * int64_t{1000};
     if (take(".")) {
       for (int64_t scale = 100; scale > 0 && has_digit(); scale /= 10) ms += number(1, "") * scale;
+      while (drops_microseconds && has_digit()) rest_.remove_prefix(1);
     }
     minutes -= offset_minutes();
     if (!is_valid_ || !rest_.empty() || !date.ok()) return std::nullopt;
@@ -100,14 +101,14 @@ class TimestampReader {
   bool is_valid_ = true;
 };
 
-std::optional<std::string> plain_date(std::string_view value) {
+std::optional<std::string> plain_date(std::string_view value, bool with_ms) {
   if (value.starts_with('"')) {
-    const auto ms = TimestampReader(without_quotes(value)).read();
-    return ms ? date_text(*ms) : std::string(value);
+    const auto ms = TimestampReader(without_quotes(value)).read(with_ms);
+    return ms ? date_text(*ms, with_ms) : std::string(value);
   }
   if (value.starts_with('{')) value = without_quotes(member_value(value, "$numberLong"));
   const auto ms = parse_integer(value);
-  return ms.ok() ? date_text(*ms) : std::nullopt;
+  return ms.ok() ? date_text(*ms, with_ms) : std::nullopt;
 }
 
 std::optional<std::string> plain_uuid(std::string_view binary) {
@@ -126,13 +127,13 @@ std::optional<std::string> plain_uuid(std::string_view binary) {
   return text + '"';
 }
 
-std::optional<std::string> plain_value(std::string_view object) {
+std::optional<std::string> plain_value(std::string_view object, bool with_ms) {
   JsonMembers members(object);
   if (!members.next()) return std::nullopt;
   const std::string type = members.name();
   const std::string_view value = members.value();
   if (members.next()) return std::nullopt;
-  if (type == "$date") return plain_date(value);
+  if (type == "$date") return plain_date(value, with_ms);
   if (type == "$binary") return plain_uuid(value);
   if ((type == "$oid" || type == "$uuid" || type == "$symbol") && value.starts_with('"')) {
     return std::string(value);
@@ -145,14 +146,14 @@ std::optional<std::string> plain_value(std::string_view object) {
 
 }  // namespace
 
-std::string with_plain_values(std::string_view document) {
+std::string with_plain_values(std::string_view document, bool with_ms) {
   std::string plain;
   std::size_t copied = 0;
   for (std::size_t at = 1; at < document.size();) {
     const std::string_view rest = document.substr(at);
     if (rest.starts_with("{\"$")) {
       const std::size_t length = json_extent(rest.substr(0, kLongestWrapperBytes));
-      if (const auto value = plain_value(rest.substr(0, length))) {
+      if (const auto value = plain_value(rest.substr(0, length), with_ms)) {
         plain.append(document.substr(copied, at - copied)).append(*value);
         copied = at += length;
         continue;

@@ -14,6 +14,7 @@ namespace ashlar::tools {
 //   $binary of subtype 4                                   the UUID as a string
 //
 // All else stays, including values without a plain form, such as NaN and dates after 9999.
-std::string with_plain_values(std::string_view document);
+// With `with_ms`, each date has three digits of fraction, as in JavaScript's toISOString().
+std::string with_plain_values(std::string_view document, bool with_ms);
 
 }  // namespace ashlar::tools

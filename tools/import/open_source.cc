@@ -185,6 +185,7 @@ Result<std::unique_ptr<EntrySource>> open_source(RawInput raw, SourceOptions opt
   }
   ASHLAR_TRY(complete_options(*input, on_note, &options));
   if (options.format == SourceFormat::kTable) {
+    if (options.with_ms) on_note("note: --milliseconds does not change CSV or TSV");
     return open_csv_source(std::move(input), std::move(options), std::move(on_note));
   }
   // A pipe that has ended already can be checked like a file.

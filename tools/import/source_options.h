@@ -31,6 +31,7 @@ struct SourceOptions {
   bool numbers_keys = false;
   bool has_integer_keys = false;  // the id 1.0 makes the key 1
   bool skips_bad = false;
+  bool with_ms = false;  // each $date has milliseconds, even if they are zero
   // ASHLAR_COMPAT=0.2: a guessed key field counts as --key, and an object's only array as --array.
   // Quotes do not affect a column's type, and only plain numbers make it numeric.
   bool guesses_as_0_2 = false;
