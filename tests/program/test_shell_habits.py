@@ -116,7 +116,7 @@ def test_a_script_in_utf16_is_refused_with_the_remedy(ashlar):
     (["db", "incre", "k"], "did you mean 'increment'"),
     (["db", "put", "k", "v"], "did you mean 'set KEY VALUE'"),
     (["db", "SELECT * FROM t WHERE a = 'b;"], "did you mean 'find"),
-    (["db", ".tables"], "did you mean 'keys"),
+    (["db", "ls"], "did you mean 'keys"),
     (["db", r"\q"], "did you mean 'quit'"),
     (["db", "xylophone"], "did you mean one of those that 'help' lists"),
     (["db", "help", "rnage"], "did you mean 'range'"),

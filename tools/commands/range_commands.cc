@@ -1,4 +1,4 @@
-// keys, range, prefix, count, delrange: many keys in order.
+// keys, range, prefix, prefixes, count, delrange: many keys in order.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -11,7 +11,9 @@
 #include "tools/commands/server_data.h"
 #include "tools/commands/session.h"
 #include "tools/io/interrupt.h"
+#include "tools/io/json_lines.h"
 #include "tools/io/units.h"
+#include "tools/io/words.h"
 #include "tools/query/query_grammar.h"
 #include "tools/query/query_watch.h"
 
@@ -81,6 +83,59 @@ Outcome prefix(Session& session, const Arguments& arguments) {
   return print_entries(session.out(), session.db().range(arguments[0], end, options));
 }
 
+// The limits of the console's tree, in src/web/key_tree.cc.
+constexpr std::size_t kMaximumBranches = 100;
+constexpr std::size_t kMaximumSegmentBytes = 256;
+
+using Branches = std::vector<std::pair<std::string, uint64_t>>;  // prefixes and their key counts
+
+// One level of that tree, without single keys. It seeks from each branch to the next. A name ends
+// at `separator` or, `by_byte`, where the keys with the same byte after `prefix` differ.
+Result<Branches> read_level(Database& db, const std::string& prefix, char separator, bool by_byte) {
+  Branches level;
+  const std::size_t longest = prefix.size() + kMaximumSegmentBytes;
+  ASHLAR_TRY_ASSIGN(uint64_t children, db.count_range(prefix, prefix + '\0'));
+  for (std::string from = prefix + '\0'; from.size() > prefix.size() && from.starts_with(prefix);) {
+    if (interrupted()) return interrupted_error();
+    const EntryRange first = db.range(from, end_of_prefix(prefix), {.limit = 1});
+    std::string name;
+    for (const Entry& entry : first) name = entry.key.substr(0, longest);
+    ASHLAR_TRY(first.status());
+    if (name.empty()) break;
+    if (++children > kMaximumBranches && !by_byte) return read_level(db, prefix, separator, true);
+    name.resize(std::min(name.find(separator, prefix.size()), name.size() - 1) + 1);
+    if (by_byte) {
+      const auto last = db.keys(name.substr(0, prefix.size() + 1), {.reverse = true, .limit = 1});
+      for (const std::string_view key : last) name.resize(common_prefix_bytes(name, key, longest));
+      ASHLAR_TRY(last.status());
+    }
+    const bool is_key = !by_byte && name.back() != separator && name.size() < longest;
+    ASHLAR_TRY_ASSIGN(const uint64_t count, is_key ? Result<uint64_t>(1) : db.count(name));
+    if (count > 1 || name.back() == separator) level.emplace_back(name, count);
+    from = is_key ? name + '\0' : end_of_prefix(name);
+  }
+  // What all keys share up to the middle of a part would be a level with nothing to choose.
+  if (children != 1 || level.empty() || level[0].first.back() == separator) return level;
+  return level[0].second > kMaximumBranches ? read_level(db, level[0].first, separator, false)
+                                            : level;
+}
+
+Outcome prefixes(Session& session, const Arguments& arguments) {
+  const std::string start(argument_or_empty(arguments, 0));
+  const auto separator = arguments.has("--separator") ? arguments.value("--separator") : ":";
+  if (separator.size() != 1) return Status::invalid_argument("--separator must be one byte");
+  ASHLAR_TRY_ASSIGN(const Branches branches, read_level(session.db(), start, separator[0], false));
+  for (const auto& [name, count] : branches) {
+    // The member "key" or "key_base64" becomes "prefix" or "prefix_base64".
+    std::string json = format_json_key(name).replace(2, 3, "prefix");
+    json.insert(json.size() - 1, fmt::format(", \"count\": {}", count));
+    session.out().result(fmt::format("{}\t{}", encode_argument(name), count), json);
+  }
+  if (branches.empty()) session.hint("there are no further prefixes; 'keys' lists single keys");
+  note_server_keys_with(session, start);
+  return !branches.empty();
+}
+
 // Keys, or with a filter documents.
 Result<uint64_t> count_of(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(QueryText query, parse_query("count", argument_or_empty(arguments, 0)));
@@ -147,6 +202,15 @@ std::vector<Command> range_commands() {
        .options = kListingOptions,
        .completes_keys = true,
        .run = prefix},
+      {.name = "prefixes",
+       .group = kGroup,
+       .synopsis = "[PREFIX]",
+       .summary = "List the key prefixes one level below PREFIX, and count their keys.",
+       .details = "Over 100 children are grouped by their next byte. Single keys are left out.",
+       .maximum_words = 1,
+       .options = {{"--separator", "BYTE", "what ends a level (:)"}},
+       .completes_keys = true,
+       .run = prefixes},
       {.name = "count",
        .group = kGroup,
        .synopsis = "[PREFIX] [where FILTER] [CLAUSE...]",
