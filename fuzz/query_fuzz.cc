@@ -1,7 +1,8 @@
 // What queries read of their callers and of their own files, from any bytes. The first byte says
 // which: 'r' a resume token, 'R' the bytes of one behind a checksum that is right, 's' a sorted
 // run, 'S' records to be written as one, 'a' what is known of an aggregate, and behind it a
-// document, 'u' an update, and behind a zero byte a document for it.
+// document, 'u' an update, and behind a zero byte a document for it, 'w' a filter or field
+// list for the checks that warn.
 #include <string>
 #include <vector>
 
@@ -11,8 +12,10 @@
 #include "fuzz.h"
 #include "fuzz_disk.h"
 #include "query/aggregate.h"
+#include "query/argument_warnings.h"
 #include "query/resume_token.h"
 #include "query/sort_run.h"
+#include "query/suspicions.h"
 #include "query/update_text.h"
 #include "support/hexadecimal.h"
 
@@ -29,6 +32,20 @@ void check_token(std::string_view text) {
   ASHLAR_CHECK(again.ok() && again->fingerprint == point->fingerprint);
   ASHLAR_CHECK(again->plan == point->plan && again->order == point->order);
   ASHLAR_CHECK(again->key == point->key);
+}
+
+// Any text can be checked, and the checks quote only a short part of it.
+void check_warnings(std::string_view text) {
+  const QueryOptions options{.sort = {std::string(text)}, .without = {std::string(text)}};
+  const rpc::Call call{
+      .method = rpc::Method::kUpdateWhere, .key = text, .operand = text, .query = &options};
+  for (const Warning& warning : check_arguments(call, Dialect::kSigned))
+    ASHLAR_CHECK(warning.problem.size() < 1000);
+  for (const Suspicion& each : suspicions_of("k:", text))
+    ASHLAR_CHECK(each.judge({}) != Suspicion::Verdict::kMistake);
+  ASHLAR_CHECK(excluding_key_fields("k:", text).ok() || text.find("key") != text.npos ||
+               text.find('\\') != text.npos);
+  ASHLAR_CHECK(shape_of_query("a", text, {}) != shape_of_query("b", text, {}));
 }
 
 std::string sealed_token(std::string_view bytes) {
@@ -180,6 +197,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       break;
     case 'u':
       check_update(bytes);
+      break;
+    case 'w':
+      check_warnings(bytes);
       break;
     default:
       break;

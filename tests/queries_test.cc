@@ -598,7 +598,7 @@ TEST_F(QueriesTest, GoesOnBehindAResumeTokenAfterReopening) {
     }
     EXPECT_EQ(all, keys_of(database_->find("user:", "age < 90", {.sort = sort})));
     EXPECT_EQ(all.size(), 90u);
-    EXPECT_CODE(database_->find("user:", "age < 80", page).status(), kInvalidArgument);
+    EXPECT_CODE(database_->find("user:", "age > 80", page).status(), kInvalidArgument);
   }
 }
 

@@ -88,6 +88,25 @@ TEST_F(TransactionWarnings, WithoutALoggerTheEndOfTheThreadPrintsTheWarning) {
   EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
 }
 
+TEST_F(TransactionWarnings, TheFirstConflictWithTheBodysOwnWrite) {
+  int attempts = 0;
+  ASSERT_OK(db_->transact([&](Transaction& tx) {
+    EXPECT_OK(tx.set("order", tx.get("credit").value_or("0")));
+    if (++attempts > 1) return Status();
+    return db_->transact([](Transaction& inner) { return inner.increment("credit", -5).status(); });
+  }));
+  expect_one_warning("its own body");
+}
+
+TEST_F(TransactionWarnings, AnErrorOfARangeThatNobodyReadsIsLogged) {
+  EXPECT_FALSE(db_->find("user:", "age <").status().ok());
+  EXPECT_EQ(warnings_, std::vector<std::string>{});
+  for (int i = 0; i < 2; ++i) {
+    for (const Entry& entry : db_->find("user:", "age >")) ADD_FAILURE() << entry.key;
+  }
+  expect_one_warning("age >");
+}
+
 TEST_F(TransactionWarnings, CorrectUseGivesNone) {
   ASSERT_OK(db_->transact([&](Transaction& tx) {
     EXPECT_OK(db_->increment("attempts"));

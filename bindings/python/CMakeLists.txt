@@ -75,7 +75,7 @@ endif()
 set(folder ${CMAKE_CURRENT_SOURCE_DIR}/tests)
 foreach(mode guest server gateway)
   set(sample ${folder}/test_transactions.py ${folder}/test_changes.py
-    ${folder}/test_writing_loops.py ${folder}/test_turns.py)
+    ${folder}/test_writing_loops.py ${folder}/test_turns.py ${folder}/test_pages.py)
   if(NOT mode STREQUAL "gateway")  # where each test starts a cluster
     list(APPEND sample ${folder}/test_queries.py)
   endif()
@@ -87,7 +87,7 @@ foreach(mode guest server gateway)
 endforeach()
 
 # More examples and rounds, more web servers, and packaging from source.
-foreach(name applications asyncio batches batches_at_scale json model processes packaging
+foreach(name applications asyncio batches batches_at_scale json model pages processes packaging
     same_everywhere)
   ashlar_pytest(python-${name}-long ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_${name}.py)
   set_tests_properties(python-${name}-long PROPERTIES TIMEOUT 3000 LABELS long

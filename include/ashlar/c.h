@@ -73,6 +73,8 @@ const char* ashlar_status_name(ashlar_status status);
 // Describes the calling thread's last failure, in at most 2,047 bytes. Never NULL. Valid until that
 // thread's next failure or its exit; successful calls leave it unchanged.
 const char* ashlar_error_message(void);
+// If that failure was the ASHLAR_DUPLICATE of a unique index: its name. Otherwise "".
+ashlar_status ashlar_duplicate_index(char** name);
 // The version of the loaded library, such as "0.1.0". The string is static.
 const char* ashlar_version(void);
 // Frees a string, value or array that this library returned through an output.
@@ -253,6 +255,9 @@ void ashlar_batch_free(ashlar_batch* batch);
 ashlar_status ashlar_write(ashlar_db* db, const ashlar_batch* batch,
                            const ashlar_write_options* options);
 
+// A new id that sorts by time, to append to a prefix; see new_id() in ashlar/database.h.
+ashlar_status ashlar_new_id(char** id);
+
 // --- JSON documents; see ashlar/update.h ---------------------------------------------------------
 
 enum {
@@ -376,6 +381,13 @@ ashlar_status ashlar_update_where(ashlar_db* db, const void* prefix, size_t pref
 ashlar_status ashlar_delete_where(ashlar_db* db, const void* prefix, size_t prefix_size,
                                   const char* filter, const ashlar_query_options* options,
                                   uint64_t* count);
+// Changes the first match, and returns its key and new document. ASHLAR_NOT_FOUND for none.
+ashlar_status ashlar_update_one(ashlar_db* db, const void* prefix, size_t prefix_size,
+                                const char* filter, const char* update,
+                                const ashlar_query_options* options, char** key, size_t* key_size,
+                                char** json);
+// The words of a UTF-8 text as a JSON array; see words() in ashlar/query.h.
+ashlar_status ashlar_words(const char* text, char** json);
 
 // --- Changes of any number of documents; see ashlar/batch_job.h ----------------------------------
 
@@ -479,6 +491,10 @@ ashlar_status ashlar_txn_explain(ashlar_txn* txn, const void* prefix, size_t pre
 ashlar_status ashlar_txn_update_where(ashlar_txn* txn, const void* prefix, size_t prefix_size,
                                       const char* filter, const char* update,
                                       const ashlar_query_options* options, uint64_t* count);
+ashlar_status ashlar_txn_update_one(ashlar_txn* txn, const void* prefix, size_t prefix_size,
+                                    const char* filter, const char* update,
+                                    const ashlar_query_options* options, char** key,
+                                    size_t* key_size, char** json);
 ashlar_status ashlar_txn_delete_where(ashlar_txn* txn, const void* prefix, size_t prefix_size,
                                       const char* filter, const ashlar_query_options* options,
                                       uint64_t* count);

@@ -55,6 +55,7 @@
 #include "ashlar/transaction.h"
 #include "ashlar/update.h"
 #include "ashlar/value.h"
+#include "ashlar/warnings.h"
 
 namespace ashlar {
 
@@ -71,6 +72,10 @@ struct VerifyReport {
   // One line for each thing found wrong, with file and offset; empty when all is well.
   std::vector<std::string> problems;
 };
+
+// 24 hexadecimal digits that sort by the time of the call, and rise within a process. Between hosts
+// their order is as good as the clocks. They are not secret: only 44 bits are random.
+std::string new_id();
 
 class Database {
  public:
@@ -111,6 +116,13 @@ class Database {
   //   kDuplicate        a unique index has the document's values already, from another key.
   //   kInvalidArgument  empty key, or a negative ttl.
   Status set(std::string_view key, std::string_view value, const WriteOptions& options = {});
+
+  // Stores the value under the prefix and a new_id(), and returns that key.
+  Result<std::string> add(std::string_view prefix, std::string_view value,
+                          const WriteOptions& options = {});
+  // Stores the value only if the key is new, and returns whether it did.
+  Result<bool> insert(std::string_view key, std::string_view value,
+                      const WriteOptions& options = {});
 
   // kNotFound when there is no such key, or it has expired.
   Result<std::string> get(std::string_view key, const ReadOptions& options = {}) const;
@@ -239,8 +251,8 @@ class Database {
   //   kInvalidArgument  the value is no JSON, or the path is wrong.
   Result<std::string> get_path(std::string_view key, std::string_view path,
                                const ReadOptions& options = {}) const;
-  // Changes parts of a document, as one atomic step. A remaining time to live is kept, whatever
-  // `options.ttl` says.
+  // Changes parts of a document, as one atomic step. A remaining time to live is kept;
+  // `options.ttl` is that of a key which an upsert creates.
   //   kNotFound         no such key, unless the update is an upsert.
   //   kInvalidArgument  the value is no JSON, or a change is wrong or does not fit the document, or
   //                     a negative ttl.
@@ -269,9 +281,16 @@ class Database {
   // is wrong.
   DocumentRange find(std::string_view prefix, std::string_view filter,
                      const QueryOptions& options = {}) const;
+  // The first of them; kNotFound for none.
+  Result<Document> find_one(std::string_view prefix, std::string_view filter,
+                            const QueryOptions& options = {}) const;
   // How many there are, after skip and limit.
   Result<uint64_t> count_where(std::string_view prefix, std::string_view filter,
                                const QueryOptions& options = {}) const;
+  // How many have each of the values of distinct(), in their order.
+  Result<std::vector<ValueCount>> count_by(std::string_view prefix, std::string_view field,
+                                           std::string_view filter = {},
+                                           const QueryOptions& options = {}) const;
   // The different values of a field, in their order; elements of arrays each on their own, a
   // missing value as null. `skip` and `limit` count the documents that match, not the values: with
   // a limit of 10 the values of ten documents are looked at. Sorting, projection and resume tokens
@@ -289,7 +308,10 @@ class Database {
   //   kConflict  others changed documents among them during each of a hundred attempts.
   Result<uint64_t> update_where(std::string_view prefix, std::string_view filter,
                                 std::string_view update, const QueryOptions& options = {});
-  // Deletes them; the same.
+  // Changes the first one atomically, and returns its new form; kNotFound for none.
+  Result<Document> update_one(std::string_view prefix, std::string_view filter,
+                              std::string_view update, const QueryOptions& options = {});
+  // Deletes them, as update_where() changes them.
   Result<uint64_t> delete_where(std::string_view prefix, std::string_view filter,
                                 const QueryOptions& options = {});
   // Runs find() to its end and tells how.

@@ -28,6 +28,8 @@
 #include <utility>
 #include <vector>
 
+#include "ashlar/status.h"
+
 namespace ashlar {
 
 struct IndexField {
@@ -65,12 +67,18 @@ struct IndexOptions {
   // Only documents that match this filter, in either of its spellings; empty: all.
   std::string where{};
   // Strings are ordered and compared by the rules of this ICU locale: "de", "sv-u-co-standard",
-  // "en-u-ks-level1" (which takes no notice of case and accents). Empty: by their bytes. Strings in
-  // arrays and objects that are indexed as a whole are compared by their bytes in any case.
+  // "en-u-ks-level1" (which takes no notice of case and accents), or "nocase" (none of case).
+  // Empty: by their bytes. Strings in arrays and objects that are indexed as a whole are compared
+  // by their bytes in any case.
   std::string collation{};
   // Return once the index is complete; otherwise once its building has begun.
   bool wait = true;
+  // Accepts an index that has this name and this definition already, and rebuilds it if it failed.
+  bool exist_ok = false;
 };
+
+// The name of the unique index that has refused a write with kDuplicate; otherwise empty.
+std::string duplicate_index(const Status& status);
 
 enum class IndexState : unsigned char {
   kBuilding,  // documents that were there before it are being entered; not used by queries yet

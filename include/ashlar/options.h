@@ -122,7 +122,7 @@ struct WriteOptions {
   // Unset: the database's own setting.
   std::optional<Durability> durability{};
   // The entry disappears this long after the write; zero means never. At least one millisecond.
-  // increment() and update() leave a key that is there its own.
+  // increment() and update() give it only to a key that they create.
   std::chrono::milliseconds ttl{0};
 };
 

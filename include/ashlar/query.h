@@ -39,11 +39,16 @@ namespace ashlar {
 // A field to sort by: "age", or descending("age").
 using SortField = IndexField;
 
+// Reads a sort or index field as Python and Node write it: "-age" is descending("age").
+inline SortField signed_field(std::string text) {
+  return text.starts_with('-') ? descending(text.substr(1)) : SortField(std::move(text));
+}
+
 struct QueryOptions {
   // By the first field, then the next one. Order of values: null (and missing), false, true,
   // numbers, strings, arrays, objects. Of several values of a field, or the elements of an array
   // that has any, the smallest counts; descending, the largest. Documents that are equal in all of
-  // them come by their keys, or as an index has them that serves for the order. Empty: any order.
+  // them come by ascending key. Empty: any order, but the same for each `skip`.
   std::vector<SortField> sort{};
   // At most so many documents, after leaving out `skip` of them.
   uint64_t limit = UINT64_MAX;
@@ -55,11 +60,12 @@ struct QueryOptions {
   // Only the keys are of interest: the values are empty.
   bool keys_only = false;
   // Go on behind the document at which DocumentRange::resume_token() was taken. The query must be
-  // the same; limit, skip and projection may differ. Tokens stay good after a restart, but not if
-  // an index whose order they follow is dropped (docs/reference/QUERIES.md): kInvalidArgument.
+  // the same, but for limit, skip, projection and the values in its filter. Tokens stay good after
+  // a restart, but not if an index whose order they follow is dropped (docs/reference/QUERIES.md):
+  // kInvalidArgument.
   std::string after{};
-  // Overrules the planner: "scan", "index NAME", "intersect NAME NAME …", "union". Empty: it
-  // chooses.
+  // Overrules the planner: "scan", "index NAME", "intersect NAME NAME …", "union", "keys". Empty:
+  // it chooses.
   std::string plan{};
   // As of this moment; null: now. Must outlive the range. Not inside transactions.
   const Snapshot* snapshot = nullptr;
@@ -78,6 +84,23 @@ struct QueryOptions {
   // If not null, a successful update_where stores the inserted key here, or "" if it inserted none.
   std::string* upserted_key = nullptr;
 };
+
+// A key and its JSON text.
+struct Document {
+  std::string key;
+  std::string value;
+};
+
+// A value as JSON text, and the number of documents that have it.
+struct ValueCount {
+  std::string value;
+  uint64_t count = 0;
+};
+
+// The words of a text, in lower case and without accents: "Café-Bar" has "cafe" and "bar". Stored
+// as an indexed array and asked for with $all, they make a word search. In Chinese, Japanese, Thai
+// and other scripts without spaces, each character is a word.
+std::vector<std::string> words(std::string_view text);
 
 // Where a query's documents come from.
 class DocumentCursor : public Cursor {
@@ -140,7 +163,8 @@ inline Aggregate maximum(std::string field, std::string name = {}) {
 
 struct Grouping {
   // Documents with equal values in these fields form a group; a missing value counts as null.
-  // Empty: one group of all.
+  // One of them may end with [*], as in "tags[*]": a document is then in the group of each of its
+  // different elements. Empty: one group of all.
   std::vector<std::string> by{};
   std::vector<Aggregate> values{};
 };

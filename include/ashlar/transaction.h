@@ -87,6 +87,10 @@ class Transaction {
 
   Status set(std::string_view key, std::string_view value,
              std::chrono::milliseconds ttl = std::chrono::milliseconds{0});
+  Result<std::string> add(std::string_view prefix, std::string_view value,
+                          std::chrono::milliseconds ttl = {});
+  Result<bool> insert(std::string_view key, std::string_view value,
+                      std::chrono::milliseconds ttl = {});
   Result<std::string> get(std::string_view key);
   Status get(std::string_view key, std::string* value);
   Result<std::vector<std::optional<std::string>>> get_many(
@@ -126,6 +130,11 @@ class Transaction {
   // Behind the transaction's end a range may end in kInvalidArgument.
   DocumentRange find(std::string_view prefix, std::string_view filter,
                      const QueryOptions& options = {});
+  Result<Document> find_one(std::string_view prefix, std::string_view filter,
+                            const QueryOptions& options = {});
+  Result<std::vector<ValueCount>> count_by(std::string_view prefix, std::string_view field,
+                                           std::string_view filter = {},
+                                           const QueryOptions& options = {});
   Result<uint64_t> count_where(std::string_view prefix, std::string_view filter,
                                const QueryOptions& options = {});
   JsonRange distinct(std::string_view prefix, std::string_view field, std::string_view filter = {},
@@ -134,6 +143,8 @@ class Transaction {
                   const QueryOptions& options = {});
   Result<uint64_t> update_where(std::string_view prefix, std::string_view filter,
                                 std::string_view update, const QueryOptions& options = {});
+  Result<Document> update_one(std::string_view prefix, std::string_view filter,
+                              std::string_view update, const QueryOptions& options = {});
   Result<uint64_t> delete_where(std::string_view prefix, std::string_view filter,
                                 const QueryOptions& options = {});
   Result<Explanation> explain(std::string_view prefix, std::string_view filter,
@@ -141,6 +152,7 @@ class Transaction {
 
   Result<std::string> get_path(std::string_view key, std::string_view path);
   Status update(std::string_view key, const Update& update);
+  Status update(std::string_view key, const Update& update, std::chrono::milliseconds ttl);
 
   // Marks the writes so far under a name; a later one of the same name hides the earlier.
   Status savepoint(std::string_view name);

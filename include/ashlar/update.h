@@ -99,7 +99,7 @@ class Update {
   // Any update that update_where takes: {"$push": {"log": {"$each": [1, 2], "$slice": -10}}}.
   Update& operators(std::string_view json) { return add(Kind::kOperators, {}, json); }
 
-  // If the key is missing, applies the changes to {} and stores the result without an expiry.
+  // If the key is missing, applies the changes to {} and stores the result, with the call's ttl.
   Update& upsert(bool enabled = true) {
     upsert_ = enabled;
     return *this;

@@ -14,7 +14,8 @@ constexpr int kConflictsBeforeTurn = 5;
 // Random, so that transactions that met once do not meet again (as in Ethernet's back-off).
 std::chrono::microseconds pause_after(int conflicts, Env& env) {
   constexpr uint64_t kLongestPauseUs = 20'000;
-  const uint64_t limit = std::min(kLongestPauseUs, uint64_t{10} << std::clamp(conflicts, 0, 13));
+  const uint64_t limit =
+      std::min(kLongestPauseUs, uint64_t{10} << (2 * std::clamp(conflicts, 0, 6)));
   return std::chrono::microseconds(env.random() % limit);
 }
 
@@ -26,7 +27,7 @@ std::chrono::milliseconds turn_after(int conflicts) {
 
 void BackOff::pause() {
   engine_.env().sleep(pause_after(++conflicts_, engine_.env()));
-  if (const auto turn = turn_after(conflicts_); turn.count() > 0) engine_.go_first(turn);
+  engine_.go_first(turn_after(conflicts_));
 }
 
 }  // namespace ashlar

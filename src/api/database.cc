@@ -21,9 +21,9 @@
 #include "db/begun_commit.h"
 #include "db/engine.h"
 #include "env/posix/posix_env.h"
-#include "filter/filter_limits.h"
 #include "index/index_catalogue.h"
 #include "index/indexed_write.h"
+#include "txn/range_cursor.h"
 #include "txn/transaction_state.h"
 
 namespace ashlar {
@@ -71,10 +71,36 @@ Result<std::unique_ptr<Engine>> open_engine(const std::string& path, const Optio
   }
 }
 
+// A range from another process can fail at any time, and a loop alone would not show that.
+template <typename Range>
+Range reporting(Range range, UsageCheck& check) {
+  return Range(std::make_unique<ReportingCursor<Range>>(std::move(range), check));
+}
+
+// Has the calls of a transaction checked, unless the library needs it for a call of its own.
+template <typename Begin>
+auto begin_checked(UsageCheck& check, const TransactionOptions& options, const Begin& begin) {
+  const InnerCalls inner;
+  auto begun = begin();
+  const Transaction* transaction = nullptr;
+  if constexpr (std::is_same_v<decltype(begun), Transaction>) {
+    transaction = &begun;
+  } else if (begun.ok()) {
+    transaction = &*begun;
+  }
+  if (transaction == nullptr || !inner.is_outermost()) return begun;
+  TransactionUsage& usage = rpc::usage_of(DatabaseInternals::state(*transaction));
+  usage.sink = &check;
+  usage.may_write = !options.read_only;
+  return begun;
+}
+
 }  // namespace
 
 Database::Database(std::unique_ptr<Parts> parts)
-    : parts_(std::move(parts)), engine_(parts_->engine.get()) {}
+    : parts_(std::move(parts)), engine_(parts_->engine.get()) {
+  parts_->usage->attach(this);
+}
 
 Database::~Database() {
   // What ends here would end in the parent process.
@@ -131,6 +157,7 @@ const std::string& Database::path() const {
 // --- One key ---------------------------------------------------------------------------------
 
 Status Database::set(std::string_view key, std::string_view value, const WriteOptions& options) {
+  OutsideWrites::note(key);
   if (engine_ == nullptr) [[unlikely]] {
     if (const auto local = parts_->delegate->direct_writer())
       return local->set(key, value, options);
@@ -206,6 +233,8 @@ Result<PinnedValue> Database::get_pinned(std::string_view key, const ReadOptions
 }
 
 Status Database::del(std::string_view key, const WriteOptions& options) {
+  parts_->usage->check_prefix(key);
+  OutsideWrites::note(key);
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->perform({.method = Method::kDelete, .key = key, .write = options});
   }
@@ -271,48 +300,60 @@ Result<std::vector<std::optional<std::string>>> Database::get_many(
 
 EntryRange Database::range(std::string_view from, std::string_view to,
                            const RangeOptions& options) const {
+  if (options.reverse && !to.empty() && from > to) [[unlikely]] {
+    parts_->usage->warn({Warning::Kind::kKeys,
+                         "a reverse range is empty, since its start sorts after its end",
+                         "give the lower bound first, also in reverse"});
+  }
   if (engine_ == nullptr) [[unlikely]] {
     if (auto local = parts_->delegate->direct_scanner(options.snapshot)) {
       return rpc::DirectCursor<EntryRange>::wrap(local->range(from, to, options), &local);
     }
-    return parts_->delegate->open<EntryRange>({.method = Method::kRange,
-                                               .key = from,
-                                               .value = to,
-                                               .reverse = options.reverse,
-                                               .limit = options.limit,
-                                               .snapshot = options.snapshot});
+    const rpc::Call call{.method = Method::kRange,
+                         .key = from,
+                         .value = to,
+                         .reverse = options.reverse,
+                         .limit = options.limit,
+                         .snapshot = options.snapshot};
+    return reporting(parts_->delegate->open<EntryRange>(call), *parts_->usage);
   }
   if (auto* tx = reading_transaction(options.snapshot)) {
     return tx->range(from, to, options.reverse, options.limit);
   }
-  if (engine_->is_foreign(options.snapshot)) return EntryRange(engine_->refuse_snapshot());
+  if (engine_->is_foreign(options.snapshot))
+    return reporting(EntryRange(engine_->refuse_snapshot()), *parts_->usage);
   return EntryRange(engine_->new_cursor(bounds_of(from, to, options), options.snapshot));
 }
 
 EntryRange Database::prefix(std::string_view prefix, const RangeOptions& options) const {
+  parts_->usage->check_prefix(prefix);
   return range(prefix, end_of_prefix(prefix), options);
 }
 
 KeyRange Database::keys(std::string_view prefix, const RangeOptions& options) const {
+  parts_->usage->check_prefix(prefix);
   if (engine_ == nullptr) [[unlikely]] {
     if (auto local = parts_->delegate->direct_scanner(options.snapshot)) {
       return rpc::DirectCursor<KeyRange>::wrap(local->keys(prefix, options), &local);
     }
-    return parts_->delegate->open<KeyRange>({.method = Method::kKeys,
-                                             .key = prefix,
-                                             .reverse = options.reverse,
-                                             .limit = options.limit,
-                                             .snapshot = options.snapshot});
+    const rpc::Call call{.method = Method::kKeys,
+                         .key = prefix,
+                         .reverse = options.reverse,
+                         .limit = options.limit,
+                         .snapshot = options.snapshot};
+    return reporting(parts_->delegate->open<KeyRange>(call), *parts_->usage);
   }
   if (auto* tx = reading_transaction(options.snapshot)) {
     return tx->keys(prefix, options.reverse, options.limit);
   }
-  if (engine_->is_foreign(options.snapshot)) return KeyRange(engine_->refuse_snapshot());
+  if (engine_->is_foreign(options.snapshot))
+    return reporting(KeyRange(engine_->refuse_snapshot()), *parts_->usage);
   return KeyRange(
       engine_->new_cursor(keys_of(prefix, end_of_prefix(prefix), options), options.snapshot));
 }
 
 Result<uint64_t> Database::count(std::string_view prefix, const ReadOptions& options) const {
+  parts_->usage->check_prefix(prefix);
   return count_range(prefix, end_of_prefix(prefix), options);
 }
 
@@ -326,14 +367,12 @@ Result<uint64_t> Database::count_range(std::string_view from, std::string_view t
     return tx->count_range(from, to);
   }
   if (engine_->is_foreign(options.snapshot)) return engine_->refuse_snapshot();
-  const auto cursor = engine_->new_cursor(keys_of(from, to, {}), options.snapshot);
-  uint64_t count = 0;
-  for (; cursor->valid(); cursor->next()) ++count;
-  ASHLAR_TRY(cursor->status());
-  return count;
+  return count_rows(*engine_->new_cursor(keys_of(from, to, {}), options.snapshot));
 }
 
 Status Database::write(const Batch& batch, const WriteOptions& options) {
+  if (OutsideWrites::are_recorded()) [[unlikely]]
+    batch.for_each_write([](const Batch::Write& each) { OutsideWrites::note(each.key); });
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->perform({.method = Method::kWrite, .batch = &batch, .write = options});
   }
@@ -365,6 +404,7 @@ Status Database::del_range(std::string_view from, std::string_view to,
 
 Result<int64_t> Database::increment(std::string_view key, int64_t delta,
                                     const WriteOptions& options) {
+  OutsideWrites::note(key);
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->ask<int64_t>(
         {.method = Method::kIncrement, .key = key, .number = delta, .write = options});
@@ -389,6 +429,7 @@ Result<bool> Database::compare_and_set(std::string_view key,
                                        std::optional<std::string_view> expected,
                                        std::optional<std::string_view> desired,
                                        const WriteOptions& options) {
+  OutsideWrites::note(key);
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->ask<bool>({.method = Method::kCompareAndSet,
                                         .key = key,
@@ -454,6 +495,7 @@ Result<std::optional<uint64_t>> Database::expires_at_ms(std::string_view key,
 }
 
 Status Database::persist(std::string_view key, const WriteOptions& options) {
+  OutsideWrites::note(key);
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->perform({.method = Method::kPersist, .key = key, .write = options});
   }
@@ -464,6 +506,7 @@ Status Database::persist(std::string_view key, const WriteOptions& options) {
 
 Status Database::expire(std::string_view key, std::chrono::system_clock::time_point at,
                         const WriteOptions& options) {
+  OutsideWrites::note(key);
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->perform({.method = Method::kExpire,
                                       .key = key,
@@ -478,9 +521,11 @@ Status Database::expire(std::string_view key, std::chrono::system_clock::time_po
 // --- Transactions ----------------------------------------------------------------------------
 
 Transaction Database::begin(const TransactionOptions& options) {
-  if (engine_ == nullptr) [[unlikely]]
-    return parts_->delegate->begin(options, -1);
-  return parts_->bypass_check.begin(*engine_, options, parts_->indexes.get());
+  return begin_checked(*parts_->usage, options, [&] {
+    return engine_ == nullptr
+               ? parts_->delegate->begin(options, -1)
+               : parts_->bypass_check.begin(*engine_, options, parts_->indexes.get());
+  });
 }
 
 std::chrono::microseconds Database::pause_after(int conflicts) {
@@ -489,9 +534,13 @@ std::chrono::microseconds Database::pause_after(int conflicts) {
 
 Transaction Database::begin_after(int conflicts, const TransactionOptions& options) {
   const std::chrono::milliseconds turn = turn_after(conflicts);
-  if (engine_ == nullptr && !options.read_only) return parts_->delegate->begin(options, conflicts);
-  if (turn.count() == 0 || options.read_only) return begin(options);
+  if (engine_ == nullptr && !options.read_only)
+    return begin_checked(*parts_->usage, options,
+                         [&] { return parts_->delegate->begin(options, conflicts); });
+  if (conflicts <= 0 || options.read_only) return begin(options);
+  // A retry would conflict again with a commit that still waits for its sync.
   if (!engine_->is_inherited()) engine_->go_first(turn);
+  if (turn.count() == 0) return begin(options);
   Transaction transaction = begin(options);
   DatabaseInternals::state(transaction)->adopt_turn();
   return transaction;
@@ -499,9 +548,11 @@ Transaction Database::begin_after(int conflicts, const TransactionOptions& optio
 
 Status Database::begin_transaction(const TransactionOptions& options) {
   ASHLAR_TRY(require_unbound());
-  ASHLAR_TRY_ASSIGN(Transaction begun, engine_ != nullptr
-                                           ? Result<Transaction>(begin(options))
-                                           : parts_->delegate->try_begin(options, -1));
+  const auto try_begin = [&] {
+    return engine_ != nullptr ? Result<Transaction>(begin(options))
+                              : parts_->delegate->try_begin(options, -1);
+  };
+  ASHLAR_TRY_ASSIGN(Transaction begun, begin_checked(*parts_->usage, options, try_begin));
   parts_->thread_transactions().bind(std::move(begun), options);
   return {};
 }
@@ -554,47 +605,13 @@ Status Database::run_attempts(const TransactionOptions& options,
     Transaction transaction = begin_after(conflicts, options);
     // A body that writes through the database must not wait for its own turn.
     if (const auto& state = DatabaseInternals::state(transaction)) state->lend_turn();
+    const OutsideWrites outside(&rpc::usage_of(DatabaseInternals::state(transaction)));
     Status done = body(transaction);
     if (done.ok() && transaction.is_open()) done = transaction.commit();
+    if (done.is(StatusCode::kConflict))
+      parts_->usage->warn_of(check_conflict(done.message(), outside.keys()));
     if (!done.is(StatusCode::kConflict) || conflicts == kMostConflicts) return done;
   }
-}
-
-// --- Indexes ---------------------------------------------------------------------------------
-
-Status Database::create_index(std::string_view name, const IndexOptions& options) {
-  ASHLAR_TRY(require_unbound());
-  // Here, because the limits do not apply to stored indexes. The catalogue reports other errors.
-  const Status limits = parse_limited_filter(options.where).status();
-  if (limits.is(StatusCode::kTooLarge)) return limits;
-  if (engine_ == nullptr) {
-    return parts_->delegate->perform(
-        {.method = Method::kCreateIndex, .key = name, .index = &options});
-  }
-  return parts_->indexes->create(name, options);
-}
-
-Status Database::drop_index(std::string_view name) {
-  ASHLAR_TRY(require_unbound());
-  if (engine_ == nullptr) {
-    return parts_->delegate->perform({.method = Method::kDropIndex, .key = name});
-  }
-  return parts_->indexes->drop(name);
-}
-
-Status Database::rebuild_index(std::string_view name) {
-  ASHLAR_TRY(require_unbound());
-  if (engine_ == nullptr) {
-    return parts_->delegate->perform({.method = Method::kRebuildIndex, .key = name});
-  }
-  return parts_->indexes->rebuild(name);
-}
-
-Result<std::vector<IndexInfo>> Database::indexes() const {
-  if (engine_ == nullptr) {
-    return parts_->delegate->ask<std::vector<IndexInfo>>({.method = Method::kIndexes});
-  }
-  return parts_->indexes->list();
 }
 
 // --- Moments and care ------------------------------------------------------------------------

@@ -2,7 +2,7 @@
 #include <optional>
 #include <utility>
 
-#include "api/database_parts.h"
+#include "api/database_internals.h"
 #include "api/document_calls.h"
 #include "ashlar/database.h"
 #include "ashlar/update.h"
@@ -119,14 +119,15 @@ Result<std::string> Database::get_path(std::string_view key, std::string_view pa
 }
 
 Status Database::update(std::string_view key, const Update& update, const WriteOptions& options) {
-  if (engine_ == nullptr) [[unlikely]] {
-    return parts_->delegate->perform(
-        {.method = Method::kUpdate, .key = key, .update = &update, .write = options});
-  }
-  ASHLAR_TRY(engine_->expiry_of(options.ttl).status());
-  if (auto* tx = bound_for_write()) return tx->update(key, update);
+  const rpc::Call call{.method = Method::kUpdate, .key = key, .update = &update, .write = options};
+  const InnerCalls inner;
+  if (inner.is_outermost()) parts_->usage->check_call(call);
+  OutsideWrites::note(key);
+  if (engine_ == nullptr) [[unlikely]]
+    return parts_->delegate->perform(call);
+  if (auto* tx = bound_for_write()) return tx->update(key, update, options.ttl);
   return parts_->write_path().run_transaction(
-      options, "update", [&](Transaction& tx) { return tx.update(key, update); });
+      options, "update", [&](Transaction& tx) { return tx.update(key, update, options.ttl); });
 }
 
 Result<std::string> Transaction::get_path(std::string_view key, std::string_view path) {
@@ -136,10 +137,19 @@ Result<std::string> Transaction::get_path(std::string_view key, std::string_view
 }
 
 Status Transaction::update(std::string_view key, const Update& update) {
-  if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->perform(
-        {.method = Method::kUpdate, .key = key, .update = &update});
-  }
+  return this->update(key, update, {});
+}
+
+Status Transaction::update(std::string_view key, const Update& update,
+                           std::chrono::milliseconds ttl) {
+  const rpc::Call call{
+      .method = Method::kUpdate, .key = key, .update = &update, .write = {.ttl = ttl}};
+  rpc::usage_of(state_).note_write(key, update.is_upsert());
+  const InnerCalls inner;
+  if (UsageCheck* check = inner.is_outermost() ? DatabaseInternals::usage_check(*this) : nullptr)
+    check->check_call(call);
+  if (state_ == nullptr) return rpc::delegate_of(state_)->perform(call);
+  ASHLAR_TRY_ASSIGN(const uint64_t new_expires_at_ms, state_->engine().expiry_of(ttl));
   ASHLAR_TRY_ASSIGN(const JsonUpdate changes, parse_changes(update));
   ASHLAR_TRY(check_key(key));
   const StoredKey stored(key);
@@ -150,7 +160,7 @@ Status Transaction::update(std::string_view key, const Update& update) {
   if (!is_insert) ASHLAR_TRY(found);
   if (is_insert) value = "{}";
   ASHLAR_TRY_ASSIGN(const std::string changed, changed_text(key, value, changes, is_insert));
-  return state_->set_until(stored, changed, is_insert ? 0 : expires_at_ms);
+  return state_->set_until(stored, changed, is_insert ? new_expires_at_ms : expires_at_ms);
 }
 
 }  // namespace ashlar

@@ -17,9 +17,9 @@ Result<std::unique_ptr<Database>> DatabaseInternals::open_follower(const std::st
 }
 
 std::unique_ptr<Database> DatabaseInternals::with_delegate(
-    std::unique_ptr<rpc::DatabaseDelegate> delegate) {
+    std::unique_ptr<rpc::DatabaseDelegate> delegate, const Logger& logger) {
   return std::unique_ptr<Database>(
-      new Database(std::make_unique<Database::Parts>(std::move(delegate))));
+      new Database(std::make_unique<Database::Parts>(std::move(delegate), logger)));
 }
 
 Result<Statistics> DatabaseInternals::statistics(const Database& database) {

@@ -9,7 +9,8 @@ struct DatabaseInternals {
   // As Database::open(), but kBusy has no advice for the API's users. See EngineHosting::is_shared.
   static Result<std::unique_ptr<Database>> open(std::string_view path, const Options& options,
                                                 bool is_shared = true);
-  static std::unique_ptr<Database> with_delegate(std::unique_ptr<rpc::DatabaseDelegate> delegate);
+  static std::unique_ptr<Database> with_delegate(std::unique_ptr<rpc::DatabaseDelegate> delegate,
+                                                 const Logger& logger);
   // Null unless the database comes from connect(). Such a database has no engine or indexes.
   static rpc::DatabaseDelegate* delegate(const Database& database) {
     return database.parts_->delegate.get();
@@ -38,6 +39,14 @@ struct DatabaseInternals {
   // The transaction from begin_transaction() on the calling thread; null if there is none.
   static const Transaction* bound(const Database& database) {
     return database.parts_->thread_transactions().mine();
+  }
+  static const Transaction* bound_for_write(Database& database) {
+    return database.bound_for_write();
+  }
+  static UsageCheck* usage_check(const Database& database) { return database.parts_->usage.get(); }
+  // Null if the library has begun the transaction.
+  static UsageCheck* usage_check(const Transaction& transaction) {
+    return dynamic_cast<UsageCheck*>(rpc::usage_of(transaction.state_).sink);
   }
   // Its state; also null if that is in another process.
   static TransactionState* bound_transaction(const Database& database) {

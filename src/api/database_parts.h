@@ -7,6 +7,7 @@
 #include "api/bypass_check.h"
 #include "api/database_delegate.h"
 #include "api/thread_transactions.h"
+#include "api/usage_check.h"
 #include "api/write_path.h"
 #include "ashlar/database.h"
 #include "db/engine.h"
@@ -19,18 +20,19 @@ namespace ashlar {
 struct Database::Parts {
   Parts(std::unique_ptr<Engine> opened, const Options& options)
       : logger(options.logger), engine(std::move(opened)) {}
-  explicit Parts(std::unique_ptr<rpc::DatabaseDelegate> connected)
-      : bound(*real_env(), logger), delegate(std::move(connected)) {}
+  Parts(std::unique_ptr<rpc::DatabaseDelegate> connected, Logger given)
+      : logger(std::move(given)), bound(*real_env(), logger), delegate(std::move(connected)) {}
 
   WritePath write_path() { return WritePath(*engine, *indexes); }
   ThreadTransactions& thread_transactions() { return delegate ? delegate->bound() : bound; }
 
   const Logger logger;
+  const std::shared_ptr<UsageCheck> usage = std::make_shared<UsageCheck>(logger);
   std::unique_ptr<Engine> engine;
   std::unique_ptr<IndexCatalogue> indexes;
   BypassCheck bypass_check{logger};
   ThreadTransactions bound{engine->env(), logger};
-  // Only after connect(). The other parts are then unused.
+  // Only after connect(). The parts from `engine` on are then unused.
   std::unique_ptr<rpc::DatabaseDelegate> delegate;
 };
 

@@ -1,33 +1,22 @@
 // The queries of Database, and those of Transaction.
+#include <type_traits>
+
 #include "api/database_internals.h"
 #include "api/database_parts.h"
 #include "ashlar/database.h"
+#include "base/coding.h"
 #include "base/try.h"
+#include "document/json_text.h"
+#include "query/grouping.h"
 #include "query/listed_keys.h"
 #include "query/query_calls.h"
+#include "query/update_text.h"
+#include "txn/range_cursor.h"
 
 namespace ashlar {
 namespace {
 
 using rpc::Method;
-
-QueryMoment moment_of(Engine& engine, const IndexCatalogue& indexes, const QueryOptions& options) {
-  if (options.snapshot == nullptr) return QueryMoment::now(engine, indexes);
-  return QueryMoment::of(engine, indexes.shared_set(), *options.snapshot);
-}
-
-Status check_change(const QueryOptions& options) {
-  if (options.snapshot == nullptr) return {};
-  return Status::invalid_argument("documents are changed as they are now, not as of a snapshot");
-}
-
-// Whether a query in this transaction can begin.
-Status check(const TransactionState& state, const QueryOptions& options) {
-  if (options.snapshot != nullptr) {
-    return Status::invalid_argument("a query in a transaction takes no snapshot");
-  }
-  return state.usable();
-}
 
 rpc::Call query_call(Method method, std::string_view prefix, std::string_view filter,
                      const QueryOptions& options, std::string_view operand = {},
@@ -41,190 +30,376 @@ rpc::Call query_call(Method method, std::string_view prefix, std::string_view fi
           .snapshot = options.snapshot};
 }
 
-Result<uint64_t> update_through(rpc::Delegate& delegate, std::string_view prefix,
-                                std::string_view filter, std::string_view update,
-                                const QueryOptions& options) {
-  const rpc::Call call = query_call(Method::kUpdateWhere, prefix, filter, options, update);
-  ASHLAR_TRY_ASSIGN(rpc::Updated updated, delegate.ask<rpc::Updated>(call));
-  if (options.upserted_key != nullptr) *options.upserted_key = std::move(updated.upserted_key);
+// The types that the public queries return.
+using Count = Result<uint64_t>;
+using Changed = Result<rpc::Updated>;
+template <typename Outcome>
+constexpr bool kIsRange =
+    std::is_same_v<Outcome, DocumentRange> || std::is_same_v<Outcome, JsonRange>;
+
+// --- Where a query runs ---
+
+template <typename Outcome>
+Outcome run_at(QueryMoment moment, const rpc::Call& call) {
+  const QueryOptions& options = *call.query;
+  if constexpr (std::is_same_v<Outcome, DocumentRange>) {
+    return find_documents(std::move(moment), call.key, call.value, options);
+  } else if constexpr (std::is_same_v<Outcome, Count>) {
+    return count_documents(std::move(moment), call.key, call.value, options);
+  } else if constexpr (std::is_same_v<Outcome, JsonRange>) {
+    return call.grouping != nullptr
+               ? group_documents(std::move(moment), call.key, *call.grouping, call.value, options)
+               : distinct_values(std::move(moment), call.key, call.operand, call.value, options);
+  } else {
+    return explain_query(std::move(moment), call.key, call.value, options);
+  }
+}
+
+Changed change_in(TransactionState& state, const rpc::Call& call) {
+  rpc::Updated updated;
+  if (call.method == Method::kDeleteWhere) {
+    ASHLAR_TRY_ASSIGN(updated.documents,
+                      delete_documents(state, call.key, call.value, *call.query));
+    return updated;
+  }
+  QueryOptions options = *call.query;
+  options.upserted_key = &updated.upserted_key;
+  Document last;
+  ASHLAR_TRY_ASSIGN(updated.documents,
+                    update_documents(state, call.key, call.value, call.operand, options, &last));
+  return call.method == Method::kUpdateOne && updated.documents > 0 ? rpc::updated_one(last)
+                                                                    : updated;
+}
+
+// The caller has found the arguments sound, so an older release has refused what it does not know.
+Status explain_refusal(const rpc::Call& call, const Status& status) {
+  constexpr std::string_view kSigns[] = {
+      "filter: ", "expected a comparison", "expected in,", "[*]", "'RETURNING'",
+      "'nocase'", "is not understood"};
+  const auto is_shown = [&](std::string_view sign) {
+    return status.message().find(sign) != sign.npos;
+  };
+  const bool may_be_old =
+      status.is(StatusCode::kInvalidArgument) || status.is(StatusCode::kUnsupported);
+  if (!may_be_old || std::ranges::none_of(kSigns, is_shown) ||
+      !QuerySpec::make(call.key, call.value, *call.query).ok() ||
+      (call.grouping != nullptr && !GroupingSpec::make(*call.grouping).ok()) ||
+      (call.method == Method::kDistinct && call.operand.find("[*]") != call.operand.npos) ||
+      ((call.method == Method::kUpdateWhere || call.method == Method::kUpdateOne) &&
+       !parse_update(call.operand).ok()))
+    return status;
+  return Status::unsupported(
+      "the server or the folder's holder runs an older release, which lacks update_one, "
+      "count_by, $key, $ieq and nocase; upgrade it");
+}
+
+template <typename Outcome>
+Outcome run_through(rpc::Delegate& delegate, const rpc::Call& call) {
+  Outcome outcome = [&]() -> Outcome {
+    if constexpr (kIsRange<Outcome>) {
+      return delegate.open<Outcome>(call);
+    } else if constexpr (std::is_same_v<Outcome, Changed>) {
+      if (call.method != Method::kDeleteWhere) return delegate.ask<rpc::Updated>(call);
+      ASHLAR_TRY_ASSIGN(const uint64_t deleted, delegate.ask<uint64_t>(call));
+      return rpc::Updated{deleted};
+    } else {
+      return delegate.ask<std::remove_cvref_t<decltype(*std::declval<Outcome>())>>(call);
+    }
+  }();
+  return outcome.status().ok() ? std::move(outcome)
+                               : Outcome(explain_refusal(call, outcome.status()));
+}
+
+template <typename Outcome>
+Outcome run_on(const Transaction& transaction, const rpc::Call& call) {
+  const std::shared_ptr<TransactionState>& state = DatabaseInternals::state(transaction);
+  if (state == nullptr) return run_through<Outcome>(*rpc::delegate_of(state), call);
+  if (call.snapshot != nullptr)
+    return Outcome(Status::invalid_argument("a query in a transaction takes no snapshot"));
+  if (Status usable = state->usable(); !usable.ok()) return Outcome(std::move(usable));
+  if constexpr (std::is_same_v<Outcome, Changed>) {
+    return change_in(*state, call);
+  } else {
+    QueryMoment moment = QueryMoment::of(*state);
+    moment.may_change = call.method == Method::kFind && !state->is_read_only();
+    return run_at<Outcome>(std::move(moment), call);
+  }
+}
+
+template <typename Outcome>
+Outcome run_on(const Database& database, const rpc::Call& call) {
+  if (auto* const delegate = DatabaseInternals::delegate(database))
+    return run_through<Outcome>(*delegate, call);
+  const Transaction* const bound =
+      call.snapshot == nullptr ? DatabaseInternals::bound(database) : nullptr;
+  if (bound != nullptr) return run_on<Outcome>(*bound, call);
+  Engine& engine = DatabaseInternals::engine(database);
+  if (engine.is_foreign(call.snapshot)) return Outcome(engine.refuse_snapshot());
+  const IndexCatalogue& indexes = DatabaseInternals::indexes(database);
+  return run_at<Outcome>(call.snapshot == nullptr
+                             ? QueryMoment::now(engine, indexes)
+                             : QueryMoment::of(engine, indexes.shared_set(), *call.snapshot),
+                         call);
+}
+
+Changed change_on(const Transaction& transaction, const rpc::Call& call) {
+  OutsideWrites::note({}, &rpc::usage_of(DatabaseInternals::state(transaction)));
+  return run_on<Changed>(transaction, call);
+}
+
+Changed change_on(Database& database, const rpc::Call& call) {
+  if (call.snapshot != nullptr)
+    return Status::invalid_argument("documents are changed as they are now, not as of a snapshot");
+  OutsideWrites::note({});
+  auto* const delegate = DatabaseInternals::delegate(database);
+  if (const Transaction* bound =
+          delegate == nullptr ? DatabaseInternals::bound_for_write(database) : nullptr)
+    return run_on<Changed>(*bound, call);
+  const auto body = [&](Transaction& tx) {
+    return run_on<Changed>(DatabaseInternals::ignoring_expiry(tx), call);
+  };
+  const char* const owner = call.method == Method::kDeleteWhere ? "delete_where" : "update_where";
+  Changed changed = delegate != nullptr ? run_through<Changed>(*delegate, call)
+                                        : database.transact(body, {.owner = owner});
+  return changed.ok() ? std::move(changed) : advise_batches(call.value, changed.status());
+}
+
+// --- What a program's own calls get besides ---
+
+// The tokens of its find() also continue a query whose filter has other values.
+class ShapedCursor final : public ReportingCursor<DocumentRange> {
+ public:
+  ShapedCursor(DocumentRange range, UsageSink& sink, uint64_t shape)
+      : ReportingCursor(std::move(range), sink), shape_(shape) {}
+  std::string resume_token() const override {
+    return with_shape(ReportingCursor::resume_token(), shape_);
+  }
+
+ private:
+  const uint64_t shape_;
+};
+
+// Returns the token as the engine takes it for this very query, or nothing if it is that already.
+std::optional<QueryOptions> adapt_token(const rpc::Call& call) {
+  Result<ResumePoint> point = ResumePoint::parse(call.query->after);
+  if (!point.ok() || !point->shape) return std::nullopt;
+  QueryOptions options = *call.query;
+  options.after.clear();
+  const Result<QuerySpec> spec = QuerySpec::make(call.key, call.value, options);
+  if (spec.ok() && point->shape == shape_of_query(call.key, call.value, options))
+    point->fingerprint = spec->fingerprint();
+  options.after = point->to_text();
+  return options;
+}
+
+template <typename Outcome>
+bool may_be_empty(const Outcome& outcome, const rpc::Call& call) {
+  if constexpr (kIsRange<Outcome>) {
+    return outcome.begin() == outcome.end() ||
+           (call.grouping != nullptr && call.grouping->by.empty());
+  } else if constexpr (std::is_same_v<Outcome, Changed>) {
+    return outcome->documents == 0;
+  } else if constexpr (std::is_same_v<Outcome, Count>) {
+    return *outcome == 0;
+  }
+  return true;
+}
+
+template <typename Outcome, typename Target>
+Outcome run_query(Target& target, rpc::Call call) {
+  const auto run = [&] {
+    if constexpr (std::is_same_v<Outcome, Changed>) {
+      return change_on(target, call);
+    } else {
+      return run_on<Outcome>(target, call);
+    }
+  };
+  const InnerCalls inner;
+  UsageCheck* const check = DatabaseInternals::usage_check(target);
+  if (!inner.is_outermost() || check == nullptr || lists_keys(call.query->after)) return run();
+  check->check_call(call);
+  const std::optional<QueryOptions> adapted =
+      call.query->after.empty() ? std::nullopt : adapt_token(call);
+  if (adapted) call.query = &*adapted;
+  if constexpr (std::is_same_v<Outcome, Changed>) {
+    ASHLAR_TRY(check->check_exclusions(call, [&](std::string_view filter) {
+      return target.count_where(call.key, filter, {.limit = 1});
+    }));
+  }
+  Outcome outcome = run();
+  if (outcome.status().ok()) check->check_result(call, may_be_empty(outcome, call));
+  if constexpr (std::is_same_v<Outcome, DocumentRange>) {
+    return Outcome(std::make_unique<ShapedCursor>(
+        std::move(outcome), *check, shape_of_query(call.key, call.value, *call.query)));
+  } else if constexpr (kIsRange<Outcome>) {
+    return Outcome(std::make_unique<ReportingCursor<Outcome>>(std::move(outcome), *check));
+  } else {
+    return outcome;
+  }
+}
+
+// --- The calls that are made of others ---
+
+template <typename Target>
+Count change_where(Target& target, const rpc::Call& call) {
+  ASHLAR_TRY_ASSIGN(rpc::Updated updated, run_query<Changed>(target, call));
+  if (call.query->upserted_key != nullptr)
+    *call.query->upserted_key = std::move(updated.upserted_key);
   return updated.documents;
 }
 
-Result<uint64_t> advising_batches(std::string_view filter, Result<uint64_t> outcome) {
-  if (outcome.ok()) return outcome;
-  return advise_batches(filter, outcome.status());
+template <typename Target>
+Result<Document> update_first(Target& target, std::string_view prefix, std::string_view filter,
+                              std::string_view update, QueryOptions options) {
+  options.limit = 1;
+  ASHLAR_TRY_ASSIGN(
+      const rpc::Updated updated,
+      run_query<Changed>(target, query_call(Method::kUpdateOne, prefix, filter, options, update)));
+  if (updated.documents == 0) return Status::not_found("no document matches");
+  ByteReader in(updated.upserted_key);
+  return Document{std::string(in.prefixed()), std::string(in.bytes(in.left()))};
+}
+
+template <typename Target>
+Result<Document> find_first(Target& target, std::string_view prefix, std::string_view filter,
+                            QueryOptions options) {
+  options.limit = 1;
+  const DocumentRange found = target.find(prefix, filter, options);
+  ASHLAR_TRY(found.status());
+  if (found.begin() == found.end()) return Status::not_found("no document matches");
+  const auto [key, value] = *found.begin();
+  return Document{std::string(key), std::string(value)};
+}
+
+template <typename Target>
+Result<std::vector<ValueCount>> count_each(Target& target, std::string_view prefix,
+                                           std::string_view field, std::string_view filter,
+                                           const QueryOptions& options) {
+  const Grouping grouping = counts_of_values(field);
+  const JsonRange groups = target.group(prefix, grouping, filter, options);
+  std::vector<ValueCount> counts;
+  for (const std::string_view text : groups) {
+    ASHLAR_TRY_ASSIGN(const JsonValue group, parse_json(text));
+    const JsonValue* const value = group.find(grouping.by.front());
+    const JsonValue* const number = group.find("count");
+    if (value == nullptr || number == nullptr) return rpc::mismatched_call();
+    counts.push_back({to_json(*value), static_cast<uint64_t>(number->as_int())});
+  }
+  ASHLAR_TRY(groups.status());
+  return counts;
 }
 
 }  // namespace
 
-// --- Database ----------------------------------------------------------------------------------
+// --- Database -----------------------------------------------------------------------------------
 
 DocumentRange Database::find(std::string_view prefix, std::string_view filter,
                              const QueryOptions& options) const {
-  if (engine_ == nullptr) {
-    return parts_->delegate->open<DocumentRange>(
-        query_call(Method::kFind, prefix, filter, options));
-  }
-  if (auto* tx = reading_transaction(options.snapshot)) {
-    return tx->find(prefix, filter, options);
-  }
-  if (engine_->is_foreign(options.snapshot)) return DocumentRange(engine_->refuse_snapshot());
-  return find_documents(moment_of(*engine_, *parts_->indexes, options), prefix, filter, options);
+  return run_query<DocumentRange>(*this, query_call(Method::kFind, prefix, filter, options));
+}
+
+Result<Document> Database::find_one(std::string_view prefix, std::string_view filter,
+                                    const QueryOptions& options) const {
+  return find_first(*this, prefix, filter, options);
 }
 
 Result<uint64_t> Database::count_where(std::string_view prefix, std::string_view filter,
                                        const QueryOptions& options) const {
-  if (engine_ == nullptr) {
-    return parts_->delegate->ask<uint64_t>(
-        query_call(Method::kCountWhere, prefix, filter, options));
-  }
-  if (auto* tx = reading_transaction(options.snapshot)) {
-    return tx->count_where(prefix, filter, options);
-  }
-  if (engine_->is_foreign(options.snapshot)) return engine_->refuse_snapshot();
-  return count_documents(moment_of(*engine_, *parts_->indexes, options), prefix, filter, options);
+  return run_query<Count>(*this, query_call(Method::kCountWhere, prefix, filter, options));
+}
+
+Result<std::vector<ValueCount>> Database::count_by(std::string_view prefix, std::string_view field,
+                                                   std::string_view filter,
+                                                   const QueryOptions& options) const {
+  return count_each(*this, prefix, field, filter, options);
 }
 
 JsonRange Database::distinct(std::string_view prefix, std::string_view field,
                              std::string_view filter, const QueryOptions& options) const {
-  if (engine_ == nullptr) {
-    return parts_->delegate->open<JsonRange>(
-        query_call(Method::kDistinct, prefix, filter, options, field));
-  }
-  if (auto* tx = reading_transaction(options.snapshot)) {
-    return tx->distinct(prefix, field, filter, options);
-  }
-  if (engine_->is_foreign(options.snapshot)) return JsonRange(engine_->refuse_snapshot());
-  return distinct_values(moment_of(*engine_, *parts_->indexes, options), prefix, field, filter,
-                         options);
+  return run_query<JsonRange>(*this, query_call(Method::kDistinct, prefix, filter, options, field));
 }
 
 JsonRange Database::group(std::string_view prefix, const Grouping& grouping,
                           std::string_view filter, const QueryOptions& options) const {
-  if (engine_ == nullptr) {
-    return parts_->delegate->open<JsonRange>(
-        query_call(Method::kGroup, prefix, filter, options, {}, &grouping));
-  }
-  if (auto* tx = reading_transaction(options.snapshot)) {
-    return tx->group(prefix, grouping, filter, options);
-  }
-  if (engine_->is_foreign(options.snapshot)) return JsonRange(engine_->refuse_snapshot());
-  return group_documents(moment_of(*engine_, *parts_->indexes, options), prefix, grouping, filter,
-                         options);
+  return run_query<JsonRange>(*this,
+                              query_call(Method::kGroup, prefix, filter, options, {}, &grouping));
 }
 
 Result<uint64_t> Database::update_where(std::string_view prefix, std::string_view filter,
                                         std::string_view update, const QueryOptions& options) {
-  ASHLAR_TRY(check_change(options));
-  if (engine_ == nullptr) {
-    return advising_batches(filter,
-                            update_through(*parts_->delegate, prefix, filter, update, options));
-  }
-  if (auto* tx = bound_for_write()) return tx->update_where(prefix, filter, update, options);
-  const auto body = [&](Transaction& tx) {
-    return DatabaseInternals::ignoring_expiry(tx).update_where(prefix, filter, update, options);
-  };
-  return advising_batches(filter, transact(body, {.owner = "update_where"}));
+  return change_where(*this, query_call(Method::kUpdateWhere, prefix, filter, options, update));
+}
+
+Result<Document> Database::update_one(std::string_view prefix, std::string_view filter,
+                                      std::string_view update, const QueryOptions& options) {
+  return update_first(*this, prefix, filter, update, options);
 }
 
 Result<uint64_t> Database::delete_where(std::string_view prefix, std::string_view filter,
                                         const QueryOptions& options) {
-  ASHLAR_TRY(check_change(options));
-  if (engine_ == nullptr) {
-    const rpc::Call call = query_call(Method::kDeleteWhere, prefix, filter, options);
-    return advising_batches(filter, parts_->delegate->ask<uint64_t>(call));
-  }
-  if (auto* tx = bound_for_write()) return tx->delete_where(prefix, filter, options);
-  const auto body = [&](Transaction& tx) {
-    return DatabaseInternals::ignoring_expiry(tx).delete_where(prefix, filter, options);
-  };
-  return advising_batches(filter, transact(body, {.owner = "delete_where"}));
+  return change_where(*this, query_call(Method::kDeleteWhere, prefix, filter, options));
 }
 
 Result<Explanation> Database::explain(std::string_view prefix, std::string_view filter,
                                       const QueryOptions& options) const {
-  if (engine_ == nullptr) {
-    return parts_->delegate->ask<Explanation>(
-        query_call(Method::kExplain, prefix, filter, options));
-  }
-  if (auto* tx = reading_transaction(options.snapshot)) {
-    return tx->explain(prefix, filter, options);
-  }
-  if (engine_->is_foreign(options.snapshot)) return engine_->refuse_snapshot();
-  return explain_query(moment_of(*engine_, *parts_->indexes, options), prefix, filter, options);
+  return run_query<Result<Explanation>>(*this,
+                                        query_call(Method::kExplain, prefix, filter, options));
 }
 
-// --- Transaction -------------------------------------------------------------------------------
+// --- Transaction --------------------------------------------------------------------------------
 
 DocumentRange Transaction::find(std::string_view prefix, std::string_view filter,
                                 const QueryOptions& options) {
-  if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->open<DocumentRange>(
-        query_call(Method::kFind, prefix, filter, options));
-  }
-  if (Status status = check(*state_, options); !status.ok()) return DocumentRange(status);
-  QueryMoment moment = QueryMoment::of(*state_);
-  moment.may_change = !state_->is_read_only();
-  return find_documents(std::move(moment), prefix, filter, options);
+  return run_query<DocumentRange>(*this, query_call(Method::kFind, prefix, filter, options));
+}
+
+Result<Document> Transaction::find_one(std::string_view prefix, std::string_view filter,
+                                       const QueryOptions& options) {
+  return find_first(*this, prefix, filter, options);
 }
 
 Result<uint64_t> Transaction::count_where(std::string_view prefix, std::string_view filter,
                                           const QueryOptions& options) {
-  if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->ask<uint64_t>(
-        query_call(Method::kCountWhere, prefix, filter, options));
-  }
-  ASHLAR_TRY(check(*state_, options));
-  return count_documents(QueryMoment::of(*state_), prefix, filter, options);
+  return run_query<Count>(*this, query_call(Method::kCountWhere, prefix, filter, options));
+}
+
+Result<std::vector<ValueCount>> Transaction::count_by(std::string_view prefix,
+                                                      std::string_view field,
+                                                      std::string_view filter,
+                                                      const QueryOptions& options) {
+  return count_each(*this, prefix, field, filter, options);
 }
 
 JsonRange Transaction::distinct(std::string_view prefix, std::string_view field,
                                 std::string_view filter, const QueryOptions& options) {
-  if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->open<JsonRange>(
-        query_call(Method::kDistinct, prefix, filter, options, field));
-  }
-  if (Status status = check(*state_, options); !status.ok()) return JsonRange(status);
-  return distinct_values(QueryMoment::of(*state_), prefix, field, filter, options);
+  return run_query<JsonRange>(*this, query_call(Method::kDistinct, prefix, filter, options, field));
 }
 
 JsonRange Transaction::group(std::string_view prefix, const Grouping& grouping,
                              std::string_view filter, const QueryOptions& options) {
-  if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->open<JsonRange>(
-        query_call(Method::kGroup, prefix, filter, options, {}, &grouping));
-  }
-  if (Status status = check(*state_, options); !status.ok()) return JsonRange(status);
-  return group_documents(QueryMoment::of(*state_), prefix, grouping, filter, options);
+  return run_query<JsonRange>(*this,
+                              query_call(Method::kGroup, prefix, filter, options, {}, &grouping));
 }
 
 Result<uint64_t> Transaction::update_where(std::string_view prefix, std::string_view filter,
                                            std::string_view update, const QueryOptions& options) {
-  if (state_ == nullptr) {
-    return update_through(*rpc::delegate_of(state_), prefix, filter, update, options);
-  }
-  ASHLAR_TRY(check(*state_, options));
-  return update_documents(*state_, prefix, filter, update, options);
+  return change_where(*this, query_call(Method::kUpdateWhere, prefix, filter, options, update));
+}
+
+Result<Document> Transaction::update_one(std::string_view prefix, std::string_view filter,
+                                         std::string_view update, const QueryOptions& options) {
+  return update_first(*this, prefix, filter, update, options);
 }
 
 Result<uint64_t> Transaction::delete_where(std::string_view prefix, std::string_view filter,
                                            const QueryOptions& options) {
-  if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->ask<uint64_t>(
-        query_call(Method::kDeleteWhere, prefix, filter, options));
-  }
-  ASHLAR_TRY(check(*state_, options));
-  return delete_documents(*state_, prefix, filter, options);
+  return change_where(*this, query_call(Method::kDeleteWhere, prefix, filter, options));
 }
 
 Result<Explanation> Transaction::explain(std::string_view prefix, std::string_view filter,
                                          const QueryOptions& options) {
-  if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->ask<Explanation>(
-        query_call(Method::kExplain, prefix, filter, options));
-  }
-  ASHLAR_TRY(check(*state_, options));
-  return explain_query(QueryMoment::of(*state_), prefix, filter, options);
+  return run_query<Result<Explanation>>(*this,
+                                        query_call(Method::kExplain, prefix, filter, options));
 }
 
 }  // namespace ashlar

@@ -96,6 +96,7 @@ Status BatchJob::Runner::prepare(const Database& database) {
   ASHLAR_TRY(bulk::require_no_transaction(database));
   if (!key_.empty()) return {};
   ASHLAR_TRY(change_.prepare());
+  ASHLAR_TRY(change_.check(database));
   if (!is_named_) name_ = std::to_string(change_.definition());
   ASHLAR_TRY(bulk::check_job_name(name_));
   key_ = bulk::job_key(name_);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/database_internals.h"
 #include "base/hash.h"
 #include "base/try.h"
 #include "document/json_text.h"
@@ -39,6 +40,20 @@ Status JobChange::prepare() {
   }
   definition_ = hash_key(text) >> 1U;
   return {};
+}
+
+Status JobChange::check(const Database& database) const {
+  const QueryOptions options{.limit = 1};
+  const rpc::Call call{.method = update_ ? rpc::Method::kUpdateWhere : rpc::Method::kDeleteWhere,
+                       .key = prefix_,
+                       .value = filter_,
+                       .operand = update_ ? *update_ : std::string_view(),
+                       .query = &options};
+  UsageCheck& usage = *DatabaseInternals::usage_check(database);
+  usage.check_call(call);
+  return usage.check_exclusions(call, [&](std::string_view filter) {
+    return database.count_where(prefix_, filter, options);
+  });
 }
 
 JobRecord JobChange::new_record(uint64_t run) const {

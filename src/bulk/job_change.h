@@ -38,6 +38,8 @@ class JobChange {
 
   // Checks the arguments. It comes before all other calls.
   Status prepare();
+  // The warnings and refusals of update_where() and delete_where().
+  Status check(const Database& database) const;
   // The same for other spellings of the filter, and other white space in the update.
   uint64_t definition() const { return definition_; }
   // For a job that starts now.

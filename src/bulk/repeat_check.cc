@@ -119,7 +119,8 @@ Result<std::string> find_repeat(const DocumentRange& matches, const JobChange& s
     if ((last && key > *last) || compared == kMaximumComparedDocuments) break;
     if (!key.starts_with(stopped.prefix()) || !is_examined(key)) continue;
     const JsonValue stored = parse_json(text).value_or(JsonValue());
-    if (!may_have_matched && !filter.matches(last ? stored : updated(stored, second))) continue;
+    if (!may_have_matched && !filter.matches(last ? stored : updated(stored, second), key))
+      continue;
     // After one more run, only a field that changes every time is left to change.
     const JsonValue base = updated(stored, first);
     if (share_change(base, updated(base, first), updated(base, second))) return std::string(key);

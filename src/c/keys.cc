@@ -214,8 +214,18 @@ ashlar_status ashlar_update(ashlar_db* db, const void* key, size_t key_size,
 ashlar_status ashlar_txn_update(ashlar_txn* txn, const void* key, size_t key_size,
                                 const ashlar_change* changes, size_t change_count) {
   return guarded([&] {
-    return call(&Transaction::update, use(txn), bytes(key, key_size, "key"),
-                update_of(changes, change_count));
+    const auto update = [](Transaction* in, auto&&... given) { return in->update(given...); };
+    return call(update, use(txn), bytes(key, key_size, "key"), update_of(changes, change_count));
+  });
+}
+
+ashlar_status ashlar_new_id(char** id) {
+  return produce_bytes(id, nullptr, [] { return plain(new_id()); });
+}
+
+ashlar_status ashlar_duplicate_index(char** name) {
+  return produce_bytes(name, nullptr, [] {
+    return plain(duplicate_index(Status::duplicate(ashlar_error_message())));
   });
 }
 

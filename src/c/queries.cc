@@ -7,6 +7,7 @@
 #include "c/arguments.h"
 #include "c/boundary.h"
 #include "c/cursors.h"
+#include "document/json_text.h"
 
 namespace ashlar::c {
 namespace {
@@ -70,6 +71,21 @@ Result<std::string_view> read_filter(const char* filter) {
 Result<std::string> plan_json(const Result<Explanation>& explanation) {
   if (!explanation.ok()) return explanation.status();
   return explanation->json;
+}
+
+template <typename Body>
+ashlar_status produce_document(char** key, size_t* key_size, char** json, const Body& body) {
+  if (json != nullptr) *json = nullptr;
+  Document document;
+  ashlar_status status = produce_bytes(key, key_size, [&]() -> Result<std::string> {
+    if (json == nullptr) return null_argument("json");
+    ASHLAR_TRY_ASSIGN(document, body());
+    return document.key;
+  });
+  if (status != ASHLAR_OK) return status;
+  status = produce_bytes(json, nullptr, [&] { return plain(std::string_view(document.value)); });
+  if (status != ASHLAR_OK) ashlar_free(std::exchange(*key, nullptr));
+  return status;
 }
 
 }  // namespace
@@ -188,6 +204,35 @@ ashlar_status ashlar_txn_update_where(ashlar_txn* txn, const void* prefix, size_
   return produce_optional(count, [&] {
     return call(&Transaction::update_where, use(txn), bytes(prefix, prefix_size, "prefix"),
                 text(filter, "filter"), text(update, "update"), query_options(options));
+  });
+}
+
+ashlar_status ashlar_update_one(ashlar_db* db, const void* prefix, size_t prefix_size,
+                                const char* filter, const char* update,
+                                const ashlar_query_options* options, char** key, size_t* key_size,
+                                char** json) {
+  return produce_document(key, key_size, json, [&] {
+    return call(&Database::update_one, use(db), bytes(prefix, prefix_size, "prefix"),
+                text(filter, "filter"), text(update, "update"), query_options(options));
+  });
+}
+
+ashlar_status ashlar_txn_update_one(ashlar_txn* txn, const void* prefix, size_t prefix_size,
+                                    const char* filter, const char* update,
+                                    const ashlar_query_options* options, char** key,
+                                    size_t* key_size, char** json) {
+  return produce_document(key, key_size, json, [&] {
+    return call(&Transaction::update_one, use(txn), bytes(prefix, prefix_size, "prefix"),
+                text(filter, "filter"), text(update, "update"), query_options(options));
+  });
+}
+
+ashlar_status ashlar_words(const char* text, char** json) {
+  return produce_bytes(json, nullptr, [&]() -> Result<std::string> {
+    if (text == nullptr) return null_argument("text");
+    JsonValue::Array all;
+    for (std::string& word : words(text)) all.push_back(JsonValue::string(std::move(word)));
+    return to_json(JsonValue::array(std::move(all)));
   });
 }
 

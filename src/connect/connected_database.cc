@@ -155,7 +155,7 @@ Result<std::unique_ptr<Database>> connect_through(MakeEndpoint make_endpoint, st
   auto delegate =
       std::make_unique<ConnectedDatabase>(std::move(make_endpoint), std::move(path), options);
   ASHLAR_TRY(delegate->reach());
-  return DatabaseInternals::with_delegate(std::move(delegate));
+  return DatabaseInternals::with_delegate(std::move(delegate), options.logger);
 }
 
 }  // namespace ashlar::sharing

@@ -1,11 +1,11 @@
 #include "connect/execute.h"
 
 #include <algorithm>
-#include <type_traits>
 #include <utility>
 
 #include "api/database_internals.h"
 #include "ashlar/size.h"
+#include "txn/range_cursor.h"
 
 namespace ashlar::sharing {
 namespace {
@@ -14,37 +14,6 @@ namespace {
 constexpr std::size_t kCommitsPerPage = 1024;
 constexpr std::size_t kCommitPageBytes = std::size_t{1} << 20;
 constexpr int64_t kLongestFeedWaitMs = 1000;
-
-template <typename Range>
-class RangeCursor final : public DocumentCursor {
- public:
-  explicit RangeCursor(Range range) : range_(std::move(range)) { show(); }
-
-  void next() override {
-    ++range_.begin();
-    show();
-  }
-  const Status& status() const override { return range_.status(); }
-  std::string resume_token() const override {
-    if constexpr (std::is_same_v<Range, DocumentRange>) return range_.resume_token();
-    return {};
-  }
-
- private:
-  void show() {
-    valid_ = range_.begin() != range_.end();
-    if (!valid_) return;
-    if constexpr (std::is_same_v<Range, KeyRange>) {
-      entry_.key = *range_.begin();
-    } else if constexpr (std::is_same_v<Range, JsonRange>) {
-      entry_.value = *range_.begin();
-    } else {
-      entry_ = *range_.begin();
-    }
-  }
-
-  Range range_;
-};
 
 template <typename Range>
 rpc::Scan cursor_of(Range range) {
@@ -101,6 +70,13 @@ Result<Answer> execute_read(Target& target, const Call& call, const Last&... opt
 template <typename Target>
 Result<rpc::Updated> update_matches(Target& target, const Call& call) {
   rpc::Updated updated;
+  if (call.method == Method::kUpdateOne) {
+    const Result<Document> changed =
+        target.update_one(call.key, call.value, call.operand, *call.query);
+    if (changed.ok()) return rpc::updated_one(*changed);
+    return changed.status().is(StatusCode::kNotFound) ? Result<rpc::Updated>(updated)
+                                                      : changed.status();
+  }
   QueryOptions options = *call.query;
   options.upserted_key = &updated.upserted_key;
   ASHLAR_TRY_ASSIGN(updated.documents,
@@ -129,12 +105,13 @@ Result<Answer> execute_write(Target& target, const Call& call, const Ttl& ttl,
     case Method::kCompareAndSet:
       return answer_of(target.compare_and_set(call.key, call.expected, call.desired, ttl));
     case Method::kUpdate:
-      return answer_of(target.update(call.key, *call.update, options...));
+      return answer_of(target.update(call.key, *call.update, ttl));
     case Method::kPersist:
       return answer_of(target.persist(call.key, options...));
     case Method::kExpire:
       return answer_of(target.expire(call.key, time_point_of(call.number), options...));
     case Method::kUpdateWhere:
+    case Method::kUpdateOne:
       return answer_of(update_matches(target, call));
     case Method::kDeleteWhere:
       return answer_of(target.delete_where(call.key, call.value, *call.query));

@@ -64,7 +64,7 @@ Result<Answer> ReceiptStore::attempt(const Call& call) {
 
 Result<Answer> ReceiptStore::write(const Call& call) {
   Engine& engine = DatabaseInternals::engine(database_);
-  if (call.method == Method::kUpdate || call.method == Method::kCompareAndSet) {
+  if (call.method == Method::kCompareAndSet) {
     ASHLAR_TRY(engine.expiry_of(call.write.ttl).status());
   }
   for (BackOff back_off(engine);; back_off.pause()) {

@@ -219,6 +219,7 @@ Result<Answer> Session::run(const Request& request, const std::shared_ptr<Object
 }
 
 Reply Session::serve(const Request& request, const Progress& progress) {
+  const InnerCalls of_guest;
   std::shared_ptr<Object> object;
   if (request.object != 0) {
     object = find(request.object);

@@ -161,15 +161,8 @@ bool has_arguments(const rpc::Call& call) {
       return call.transaction != nullptr;
     case Method::kGroup:
       return call.query != nullptr && call.grouping != nullptr;
-    case Method::kCountWhere:
-    case Method::kExplain:
-    case Method::kFind:
-    case Method::kDistinct:
-    case Method::kUpdateWhere:
-    case Method::kDeleteWhere:
-      return call.query != nullptr;
     default:
-      return true;
+      return call.query != nullptr || !properties_of(call.method).is_query;
   }
 }
 

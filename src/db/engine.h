@@ -247,6 +247,7 @@ class Engine {
   Status become_another_database() { return versions_.become_another(); }
 
   const std::string& path() const { return context_.path; }
+  void log_warning(std::string_view message) const { context_.log(LogLevel::kWarning, message); }
   bool read_only() const { return context_.options.read_only; }
   uint64_t now_ms() const { return context_.clock.now_ms(); }
   ShardedCounter& gets() const { return counters_.gets; }

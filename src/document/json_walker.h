@@ -8,6 +8,10 @@
 #include <cstring>
 #include <string_view>
 
+#if defined(__SSE2__)
+#include <emmintrin.h>
+#endif
+
 namespace ashlar::json_walker_internal {
 
 // What is deeper or wider is left to parse_json().
@@ -62,6 +66,7 @@ class JsonWalker {
  protected:
   bool at_end() const { return at_ == end_; }
   char peek() const { return *at_; }
+  const char* position() const { return at_; }
 
   bool take(char byte) {
     if (at_ == end_ || *at_ != byte) return false;
@@ -233,6 +238,19 @@ class JsonWalker {
   // Goes to the next byte that is no plain character.
   void pass_plain() {
     using namespace json_walker_internal;
+#if defined(__SSE2__)
+    while (end_ - at_ >= static_cast<std::ptrdiff_t>(sizeof(__m128i))) {
+      __m128i bytes;
+      std::memcpy(&bytes, at_, sizeof bytes);
+      const __m128i control = _mm_cmpeq_epi8(_mm_min_epu8(bytes, _mm_set1_epi8(0x1f)), bytes);
+      const __m128i quoting = _mm_or_si128(_mm_cmpeq_epi8(bytes, _mm_set1_epi8('"')),
+                                           _mm_cmpeq_epi8(bytes, _mm_set1_epi8('\\')));
+      seen_ |= _mm_movemask_epi8(bytes) != 0 ? kHighBits : 0;
+      const auto special = static_cast<unsigned>(_mm_movemask_epi8(_mm_or_si128(control, quoting)));
+      at_ += std::countr_zero(special | 1U << sizeof bytes);
+      if (special != 0) return;
+    }
+#endif
     while (end_ - at_ >= static_cast<std::ptrdiff_t>(sizeof(uint64_t))) {
       uint64_t word = 0;
       std::memcpy(&word, at_, sizeof word);

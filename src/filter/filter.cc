@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "document/json_order.h"
+#include "filter/collation.h"
 #include "filter/json_spelling.h"
 #include "filter/operands.h"
 #include "filter/simple_spelling.h"
@@ -110,9 +111,10 @@ bool has_all(const JsonValue::Array& list, const FilterNode& node, const JsonVal
 
 }  // namespace
 
-bool matches(const FilterNode& node, const JsonValue& document, PathRoot root) {
+bool matches(const FilterNode& node, const JsonValue& document, PathRoot root,
+             std::string_view key) {
   const auto child_matches = [&](const FilterNodePtr& child) {
-    return matches(*child, document, root);
+    return matches(*child, document, root, key);
   };
   switch (node.op) {
     case FilterOperator::kTrue:
@@ -122,7 +124,7 @@ bool matches(const FilterNode& node, const JsonValue& document, PathRoot root) {
     case FilterOperator::kOr:
       return std::any_of(node.children.begin(), node.children.end(), child_matches);
     case FilterOperator::kNot:
-      return !matches(*node.children.front(), document, root);
+      return !child_matches(node.children.front());
     case FilterOperator::kEqual:
     case FilterOperator::kLess:
     case FilterOperator::kLessEqual:
@@ -161,6 +163,14 @@ bool matches(const FilterNode& node, const JsonValue& document, PathRoot root) {
     case FilterOperator::kAnyElement:
       return any_value(node, document, root,
                        [&](const JsonValue& value) { return any_element_matches(value, node); });
+    case FilterOperator::kEqualIgnoringCase:
+      return any_compared_value(node, document, root, [&](const JsonValue& value) {
+        return value.is_string() &&
+               (value.as_text() == node.operand.as_text() ||
+                Collation::ignoring_case().sort_key(value.as_text()) == node.sort_key);
+      });
+    case FilterOperator::kKey:
+      return matches(*node.children.front(), JsonValue::string(std::string(key)));
   }
   return false;
 }
@@ -168,6 +178,7 @@ bool matches(const FilterNode& node, const JsonValue& document, PathRoot root) {
 void add_wanted_parts(const FilterNode& filter, WantedParts* wanted) {
   switch (filter.op) {
     case FilterOperator::kTrue:
+    case FilterOperator::kKey:
       return;
     case FilterOperator::kAnd:
     case FilterOperator::kOr:
@@ -180,8 +191,8 @@ void add_wanted_parts(const FilterNode& filter, WantedParts* wanted) {
   }
 }
 
-bool Filter::matches(const JsonValue& document) const {
-  return ashlar::matches(*root_, document);
+bool Filter::matches(const JsonValue& document, std::string_view key) const {
+  return ashlar::matches(*root_, document, PathRoot::kDocument, key);
 }
 
 Result<Filter> Filter::parse(std::string_view text) {

@@ -23,6 +23,8 @@
 // any       One element of an array at the path fulfils a whole filter, in which $ is the element.
 //           A filter without $ is tried only on elements that are objects or arrays.
 // matches   RE2 finds the expression somewhere in a string; of an array, in any element.
+// ieq       A string is equal but for the case of its letters, as for an index with "nocase".
+// $key      The document's key as a string, in comparisons, `in` and patterns.
 // size      An array at the path has so many elements.
 // %         A number, truncated to a 64-bit integer, leaves this remainder, which has its sign.
 // is TYPE   The value has the type; of an array, also if any element has it. `is not null`
@@ -60,7 +62,7 @@ class Filter {
   //                     with a caret below the place, for JSON the field.
   static Result<Filter> parse(std::string_view text);
 
-  bool matches(const JsonValue& document) const;
+  bool matches(const JsonValue& document, std::string_view key = {}) const;
   bool matches_everything() const { return root_->op == FilterOperator::kTrue; }
 
   // Reading either gives the same filter again.
@@ -75,8 +77,8 @@ class Filter {
 };
 
 // The same for a part of a filter.
-bool matches(const FilterNode& node, const JsonValue& document,
-             PathRoot root = PathRoot::kDocument);
+bool matches(const FilterNode& node, const JsonValue& document, PathRoot root = PathRoot::kDocument,
+             std::string_view key = {});
 
 // Adds what matches() reads of a document.
 void add_wanted_parts(const FilterNode& filter, WantedParts* wanted);

@@ -5,7 +5,10 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/try.h"
 #include "document/json_order.h"
+#include "document/utf8.h"
+#include "filter/collation.h"
 
 namespace ashlar {
 namespace {
@@ -195,6 +198,49 @@ FilterNodePtr make_any_element(SingularPath path, FilterNodePtr child) {
   node->tests_fields_only = !tests_element_itself(*child);
   node->children.push_back(std::move(child));
   return node;
+}
+
+Result<FilterNodePtr> make_equal_ignoring_case(SingularPath path, JsonValue operand) {
+  if (!operand.is_string()) return Status::invalid_argument("$ieq takes a string");
+  auto node = new_node(FilterOperator::kEqualIgnoringCase, std::move(path));
+  node->sort_key = Collation::ignoring_case().sort_key(operand.as_text());
+  node->operand = std::move(operand);
+  return FilterNodePtr(std::move(node));
+}
+
+// Each comparison gets a kKey of its own, so that both spellings can write any such tree.
+Result<FilterNodePtr> make_key_condition(const FilterNodePtr& filter) {
+  using enum FilterOperator;
+  if (filter->op == kAnd || filter->op == kOr || filter->op == kNot) {
+    auto copy = std::make_shared<FilterNode>(*filter);
+    for (FilterNodePtr& child : copy->children) {
+      ASHLAR_TRY_ASSIGN(child, make_key_condition(child));
+    }
+    return FilterNodePtr(std::move(copy));
+  }
+  const auto is_text = [](const JsonValue& key) {
+    return key.is_string() && is_utf8(key.as_text());
+  };
+  const bool compares_text = filter->op == kIn ? std::ranges::all_of(filter->sorted, is_text)
+                                               : filter->op == kMatches || is_text(filter->operand);
+  if (!compares_text) {
+    return Status::invalid_argument(
+        "$key is compared with whole keys as UTF-8 strings: \"user:1\"");
+  }
+  auto node = new_node(kKey);
+  node->children.push_back(filter);
+  return FilterNodePtr(std::move(node));
+}
+
+bool has_operator(const FilterNode& filter, FilterOperator op) {
+  return filter.op == op || std::ranges::any_of(filter.children, [op](const FilterNodePtr& child) {
+           return has_operator(*child, op);
+         });
+}
+
+Status refuse_key_condition(const FilterNode& filter, std::string_view place) {
+  if (!has_operator(filter, FilterOperator::kKey)) return {};
+  return Status::invalid_argument("$key cannot be used in " + std::string(place));
 }
 
 bool accepts_missing(const FilterNode& node) {

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "ashlar/result.h"
 #include "document/json_path.h"
 #include "document/json_value.h"
 #include "filter/pattern.h"
@@ -33,6 +34,9 @@ enum class FilterOperator : unsigned char {
   kSize,        // an array of so many elements
   kModulo,      // a number that leaves a remainder; the operand is [divisor, remainder]
   kAnyElement,  // an array one element of which matches another filter as a whole
+  kEqualIgnoringCase,
+  // Of the document's key: its child is one comparison, in which $ is the key.
+  kKey,
 };
 
 // What kType asks for. kInteger: a number without a fraction that fits 64 bits, however spelled.
@@ -78,6 +82,7 @@ struct FilterNode {
   JsonValue operand;        // of comparisons and kSize; the list of kIn and kAll
   JsonValue::Array sorted;  // that list in the order of compare_json(), none twice
   ValueType type = ValueType::kNull;
+  std::string sort_key;  // of the operand of kEqualIgnoringCase
   std::shared_ptr<const Pattern> pattern;
   std::vector<FilterNodePtr> children;
   // Of kAnyElement: the child tests fields and never the element itself, so only objects and
@@ -96,6 +101,13 @@ FilterNodePtr make_exists(SingularPath path);
 FilterNodePtr make_type(SingularPath path, ValueType type);
 FilterNodePtr make_matches(SingularPath path, std::shared_ptr<const Pattern> pattern);
 FilterNodePtr make_any_element(SingularPath path, FilterNodePtr child);
+// These two fail with kInvalidArgument unless they compare with strings. `filter` tests $.
+Result<FilterNodePtr> make_equal_ignoring_case(SingularPath path, JsonValue operand);
+Result<FilterNodePtr> make_key_condition(const FilterNodePtr& filter);
+
+bool has_operator(const FilterNode& filter, FilterOperator op);
+// kInvalidArgument if the filter has $key, which `place` cannot use.
+Status refuse_key_condition(const FilterNode& filter, std::string_view place);
 
 // Whether the node is a comparison that a missing value satisfies, such as "= null".
 bool accepts_missing(const FilterNode& node);

@@ -99,6 +99,7 @@ Result<FilterNodePtr> read_any_element(const SingularPath& path, const JsonValue
                    ? read_operators(SingularPath(), operand, depth + 1)
                    : read_filter(operand, depth + 1);
   ASHLAR_TRY(child.status());
+  ASHLAR_TRY(refuse_key_condition(**child, "$elemMatch"));
   // Like every filter on fields, one without conditions skips scalars. `any a (true)` does not.
   if ((*child)->op == FilterOperator::kTrue) {
     return make_any_element(path, make_or({make_type(SingularPath(), ValueType::kObject),
@@ -175,6 +176,7 @@ Result<FilterNodePtr> read_operator(const SingularPath& path, std::string_view n
   if (name == "$in" || name == "$nin" || name == "$all") {
     return read_list(path, name, operand, depth);
   }
+  if (name == "$ieq") return make_equal_ignoring_case(path, operand);
   if (name == "$exists") return read_exists(path, operand);
   if (name == "$type") return read_type(path, operand);
   if (name == "$regex") return read_regex(path, operand, beside.find("$options"));
@@ -215,6 +217,10 @@ Result<FilterNodePtr> read_list_operator(std::string_view name, const JsonValue&
 
 Result<FilterNodePtr> read_member(std::string_view name, const JsonValue& operand, int depth) {
   if (is_list_operator(name)) return read_list_operator(name, operand, depth);
+  if (name == "$key") {
+    ASHLAR_TRY_ASSIGN(const FilterNodePtr condition, read_member("$", operand, depth));
+    return make_key_condition(condition);
+  }
   if (is_operator_name(name)) return Status::invalid_argument("unknown operator");
   ASHLAR_TRY_ASSIGN(SingularPath path, parse_dotted_path(name));
   if (has_operators(operand)) return read_operators(path, operand, depth);

@@ -43,6 +43,8 @@ std::string_view comparison_name(FilterOperator op) {
       return "$size";
     case FilterOperator::kModulo:
       return "$mod";
+    case FilterOperator::kEqualIgnoringCase:
+      return "$ieq";
     default:
       return {};
   }
@@ -91,6 +93,11 @@ std::optional<FieldCondition> field_condition(const FilterNode& node) {
       return std::nullopt;
     case FilterOperator::kNot:
       return negated_condition(*node.children.front());
+    case FilterOperator::kKey: {
+      auto condition = field_condition(*node.children.front());
+      if (condition) condition->path = "$key";
+      return condition;
+    }
     case FilterOperator::kExists:
       return FieldCondition{path, one_member("$exists", JsonValue::boolean(true))};
     case FilterOperator::kType:

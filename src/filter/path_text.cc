@@ -1,5 +1,7 @@
 #include "filter/path_text.h"
 
+#include <re2/re2.h>
+
 #include <algorithm>
 #include <cstdio>
 
@@ -102,6 +104,20 @@ Result<SingularPath> parse_path_or_names(std::string_view text) {
   auto path = SingularPath::parse_with_digits(text);
   if (path.ok() || text.starts_with('$') || text.find_first_of("[]*") != text.npos) return path;
   return parse_field(text);
+}
+
+std::vector<IndexField> read_field_list(std::string_view text) {
+  static const RE2& item = *new RE2(R"((?is)[\s,]*((?:'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|[^,])+?))"
+                                    R"((?:\s+(?:asc|(desc))(?:ending)?)?\s*(?:,[\s,]*|$))",
+                                    RE2::Latin1);
+  std::vector<IndexField> fields;
+  std::string path;
+  std::string direction;
+  re2::StringPiece rest(text.data(), text.size());
+  if (text.find_first_not_of(" \t,") == std::string_view::npos) return fields;
+  while (RE2::Consume(&rest, item, &path, &direction))
+    fields.emplace_back(path).descending = !direction.empty();
+  return fields;
 }
 
 bool has_plain_names(const SingularPath& path) {

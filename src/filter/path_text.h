@@ -3,7 +3,9 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "ashlar/index.h"
 #include "ashlar/result.h"
 #include "document/json_path.h"
 
@@ -24,6 +26,9 @@ Result<SingularPath> parse_field(std::string_view text);
 // A field of an index, or the path of get_path() and Update: as SingularPath::parse_with_digits()
 // reads it, or else as names of any characters between dots (first name, @type).
 Result<SingularPath> parse_path_or_names(std::string_view text);
+
+// Reads a list as a person types it: "age desc, name". A comma in quotes is part of a name.
+std::vector<IndexField> read_field_list(std::string_view text);
 
 // Whether dots alone do: each name is of letters, digits and "_", and does not begin with a digit.
 bool has_plain_names(const SingularPath& path);

@@ -42,6 +42,7 @@ struct word_missing : word<'m', 'i', 's', 's', 'i', 'n', 'g'> {};
 struct word_size : word<'s', 'i', 'z', 'e'> {};
 struct word_like : word<'l', 'i', 'k', 'e'> {};
 struct word_ilike : word<'i', 'l', 'i', 'k', 'e'> {};
+struct word_ieq : word<'i', 'e', 'q'> {};
 struct word_escape : word<'e', 's', 'c', 'a', 'p', 'e'> {};
 struct word_mod : word<'m', 'o', 'd'> {};
 struct reserved
@@ -107,6 +108,7 @@ struct starts : if_must<word_starts, word_with, prefix_text, blank> {};
 struct escape : if_must<word_escape, prefix_text, blank> {};
 struct like : if_must<word_like, prefix_text, blank, opt<escape>> {};
 struct ilike : if_must<word_ilike, prefix_text, blank, opt<escape>> {};
+struct ieq : if_must<word_ieq, prefix_text, blank> {};
 struct modulo : if_must<sor<sign<'%'>, word_mod>, value, comparison> {};
 struct exists : sor<word_exists> {};
 struct type_name : seq<plus<letter>, blank> {};
@@ -114,7 +116,8 @@ struct missing : sor<word_missing> {};
 struct is_not : sor<word_not> {};
 struct is_operand : seq<opt<is_not>, sor<missing, type_name>> {};
 struct is : if_must<word_is, is_operand> {};
-struct can_be_negated : sor<in_list, between, contains, matches, starts, like, ilike, exists> {};
+struct can_be_negated : sor<in_list, between, contains, matches, starts, like, ilike, ieq, exists> {
+};
 struct negated : if_must<word_not, can_be_negated> {};
 struct test : sor<comparison, modulo, is, negated, can_be_negated> {};
 
@@ -127,10 +130,11 @@ struct size_call : if_must<seq<word_size, open>, required_field, close, comparis
 struct exists_call : if_must<seq<word_exists, open>, required_field, close> {};
 struct any_element : seq<word_any, field, at<open>, must<group>> {};
 struct condition : if_must<field, test> {};
+struct key_condition : if_must<seq<string<'$', 'k', 'e', 'y'>, name_end, blank>, test> {};
 struct term;
 struct negation : if_must<word_not, term> {};
-struct term
-    : sor<negation, group, everything, nothing, size_call, exists_call, any_element, condition> {};
+struct term : sor<negation, group, everything, nothing, size_call, exists_call, any_element,
+                  key_condition, condition> {};
 struct conjunction : list_must<term, word_and> {};
 struct expression : list_must<conjunction, word_or> {};
 struct end : eof {};

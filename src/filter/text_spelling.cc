@@ -35,7 +35,7 @@ using Kept = tao::pegtl::parse_tree::selector<
         grammar::exists, grammar::type_name, grammar::missing, grammar::is_not, grammar::is,
         grammar::negated, grammar::nothing, grammar::everything, grammar::size_call,
         grammar::exists_call, grammar::any_element, grammar::condition, grammar::negation,
-        grammar::conjunction, grammar::expression>>;
+        grammar::conjunction, grammar::expression, grammar::ieq, grammar::key_condition>>;
 
 // Turns the parse tree into a filter.
 class Reader {
@@ -53,11 +53,17 @@ class Reader {
       ASHLAR_TRY_ASSIGN(auto child, read(first));
       return make_not(std::move(child));
     }
+    if (at.is_type<grammar::key_condition>()) {
+      ASHLAR_TRY_ASSIGN(const FilterNodePtr test, read_test(SingularPath(), first));
+      auto condition = make_key_condition(test);
+      return condition.ok() ? condition : error(first, condition.status());
+    }
     ASHLAR_TRY_ASSIGN(SingularPath path, read_path(first));
     if (at.is_type<grammar::exists_call>()) return make_exists(std::move(path));
     const node& second = *at.children.at(1);
     if (at.is_type<grammar::any_element>()) {
       ASHLAR_TRY_ASSIGN(auto child, read(second));
+      ASHLAR_TRY(refuse_key_condition(*child, "any"));
       // `any a (true)` holds for every element, while {"$elemMatch": {}} skips scalars.
       if (child->op == FilterOperator::kTrue) child = make_exists(SingularPath());
       return make_any_element(std::move(path), std::move(child));
@@ -121,6 +127,10 @@ class Reader {
     if (test.is_type<grammar::in_list>()) {
       ASHLAR_TRY_ASSIGN(JsonValue list, read_values(test));
       return make_comparison(FilterOperator::kIn, path, std::move(list));
+    }
+    if (test.is_type<grammar::ieq>()) {
+      ASHLAR_TRY_ASSIGN(JsonValue operand, read_value(*test.children.front()));
+      return make_equal_ignoring_case(path, std::move(operand));
     }
     if (test.is_type<grammar::between>()) return read_between(path, test);
     if (test.is_type<grammar::contains>()) return read_contains(path, test);

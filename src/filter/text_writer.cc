@@ -43,6 +43,8 @@ std::string_view comparison_sign(FilterOperator op) {
       return " > ";
     case FilterOperator::kGreaterEqual:
       return " >= ";
+    case FilterOperator::kEqualIgnoringCase:
+      return " ieq ";
     default:
       return {};
   }
@@ -149,6 +151,7 @@ void append_filter(const FilterNode& filter, std::string* out) {
     case FilterOperator::kLessEqual:
     case FilterOperator::kGreater:
     case FilterOperator::kGreaterEqual:
+    case FilterOperator::kEqualIgnoringCase:
       out->append(path).append(comparison_sign(filter.op));
       append_json(filter.operand, out);
       break;
@@ -176,6 +179,9 @@ void append_filter(const FilterNode& filter, std::string* out) {
     case FilterOperator::kModulo:
       out->append(path).append(" % ").append(to_json(filter.operand.as_array()[0]));
       out->append(" = ").append(to_json(filter.operand.as_array()[1]));
+      break;
+    case FilterOperator::kKey:
+      out->append("$key").append(write_text_filter(*filter.children.front()), 1);
       break;
     case FilterOperator::kAnyElement:
       out->append("any ").append(path).append(" (");

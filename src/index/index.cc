@@ -92,6 +92,10 @@ Status Index::compile() {
   Result<Filter> filter = Filter::parse(wanted.where);
   if (filter.status().is(StatusCode::kOutOfMemory)) return filter.status();
   if (!filter.ok()) filter_error_ = with_name(name(), filter.status());
+  // Entries would depend on the version of ICU, and older replicas could not maintain them.
+  if (filter.ok() && has_operator(filter->root(), FilterOperator::kEqualIgnoringCase))
+    return Status::invalid_argument("$ieq cannot be used in an index's filter");
+  if (filter.ok()) ASHLAR_TRY(refuse_key_condition(filter->root(), "an index's filter"));
   filter_ = filter.ok() ? std::move(filter).value() : Filter(make_not(make_true()));
   needed_version_ = needed_definition_version(paths_, filter_.root());
   for (const IndexField& field : wanted.fields) {
@@ -306,6 +310,14 @@ Result<std::vector<JsonValue>> Index::decode_values(std::string_view values) con
   }
   if (!values.empty()) return Status::corruption("an index's entry has more values than fields");
   return decoded;
+}
+
+Result<std::string_view> Index::front_of(std::string_view values, std::size_t fields) const {
+  std::string_view rest = values;
+  for (std::size_t field = 0; field < fields; ++field) {
+    ASHLAR_TRY(pass_order_key(&rest, descending(field)));
+  }
+  return values.substr(0, values.size() - rest.size());
 }
 
 std::string Index::describe_values(std::string_view values) const {

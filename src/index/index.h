@@ -14,8 +14,8 @@
 #include "document/json_path.h"
 #include "document/json_scalars.h"
 #include "document/json_value.h"
+#include "filter/collation.h"
 #include "filter/filter.h"
-#include "index/collation.h"
 #include "index/index_definition.h"
 #include "index/index_keys.h"
 
@@ -111,6 +111,9 @@ class Index {
   // The values of an entry, by field. Strings of a collated index come back as sort keys.
   //   kCorruption  no values.
   Result<std::vector<JsonValue>> decode_values(std::string_view values) const;
+
+  // The part of an entry's values that its first `fields` fields take.
+  Result<std::string_view> front_of(std::string_view values, std::size_t fields) const;
 
   // Text of an entry's values for messages: (30, "Paris"). What follows the values is passed over.
   std::string describe_values(std::string_view values) const;

@@ -5,7 +5,6 @@
 
 #include "base/key_prefix.h"
 #include "base/try.h"
-#include "document/json_order.h"
 #include "index/entry_changes.h"
 
 namespace ashlar {
@@ -13,15 +12,6 @@ namespace {
 
 // Values that are looked at, one behind the other, to learn how many entries share one.
 constexpr int kSampledValues = 4;
-
-// The front of `values` that the first `fields` fields take.
-Result<std::string_view> front_of(const Index& index, std::string_view values, std::size_t fields) {
-  std::string_view rest = values;
-  for (std::size_t field = 0; field < fields; ++field) {
-    ASHLAR_TRY(pass_order_key(&rest, index.descending(field)));
-  }
-  return values.substr(0, values.size() - rest.size());
-}
 
 }  // namespace
 
@@ -36,6 +26,16 @@ void IndexCursor::load() {
   }
   entry_ = *split;
   valid_ = true;
+}
+
+uint64_t IndexCursor::pass(uint64_t most, std::string_view stored_prefix) {
+  uint64_t passed = 0;
+  for (; passed < most; ++passed) {
+    entries_->next();
+    if (!entries_->valid() || !entries_->entry().key.starts_with(stored_prefix)) break;
+  }
+  load();
+  return passed;
 }
 
 CursorBounds IndexReader::stored(const IndexBounds& bounds, bool reverse) const {
@@ -54,7 +54,7 @@ std::unique_ptr<IndexCursor> IndexReader::entries(const IndexBounds& bounds, boo
 }
 
 Result<std::string> IndexReader::behind_first_value(std::string_view values) const {
-  ASHLAR_TRY_ASSIGN(const std::string_view front, front_of(*index_, values, 1));
+  ASHLAR_TRY_ASSIGN(const std::string_view front, index_->front_of(values, 1));
   return end_of_prefix(front);
 }
 
@@ -89,7 +89,7 @@ Result<double> IndexReader::entries_per_value(std::size_t fields) const {
     if (!cursor->valid()) break;
     const Entry entry = cursor->entry();
     ASHLAR_TRY_ASSIGN(const IndexEntry split, split_entry(entry.key, entry.value));
-    ASHLAR_TRY_ASSIGN(const std::string_view front, front_of(*index_, split.values, fields));
+    ASHLAR_TRY_ASSIGN(const std::string_view front, index_->front_of(split.values, fields));
     const std::string first = index_->entries_begin() + std::string(front);
     from = end_of_prefix(first);
     ASHLAR_TRY_ASSIGN(const uint64_t sharing, moment_.engine().estimate_entries(first, from));

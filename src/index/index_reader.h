@@ -36,6 +36,9 @@ class IndexCursor {
     entries_->next();
     load();
   }
+  // Like up to `most` calls of next(), but faster. It stops at the first entry whose stored key
+  // lacks the prefix, and returns the number of entries before that one that it has moved to.
+  uint64_t pass(uint64_t most, std::string_view stored_prefix = {});
   // Its views are valid until next().
   const IndexEntry& entry() const { return entry_; }
   const Status& status() const { return status_.ok() ? entries_->status() : status_; }

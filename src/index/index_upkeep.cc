@@ -8,6 +8,7 @@
 #include "base/head_mark.h"
 #include "base/mutants.h"
 #include "base/try.h"
+#include "document/json_order.h"
 #include "index/stored_document.h"
 #include "index/unique_entries.h"
 
@@ -138,9 +139,11 @@ Status IndexUpkeep::collect_from_parts(std::string_view key, const StoredValue* 
   if (!has_fresh.ok()) return about_document(user_key(key), has_fresh.status());
   const bool has_old = before != nullptr && parse_indexed_document(before->text, parts_, &old);
   if (!has_old && !*has_fresh) return {};
+  const bool has_same_parts = has_old && *has_fresh && same_expiry && compare_json(old, fresh) == 0;
   for (const Upkept& upkept : indexes_) {
     const Index& index = *upkept.index;
-    if (!index.covers(key)) continue;
+    // A filter can tell equal numbers apart, by their spelling.
+    if (!index.covers(key) || (has_same_parts && index.filter().matches_everything())) continue;
     DocumentEntries old_entries;
     DocumentEntries fresh_entries;
     if (has_old) {

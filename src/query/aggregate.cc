@@ -63,9 +63,9 @@ Result<AggregateSpec> AggregateSpec::make(const Aggregate& aggregate) {
   return spec;
 }
 
-bool AggregateState::add(const AggregateSpec& spec, const JsonValue& document) {
+bool AggregateState::add(const AggregateSpec& spec, const JsonValue& document, uint64_t documents) {
   if (spec.kind == Aggregate::Kind::kCount) {
-    ++count_;
+    count_ += documents;
     return false;
   }
   bool is_extreme = false;

@@ -29,7 +29,8 @@ struct AggregateSpec {
 class AggregateState {
  public:
   // Takes a document into account. True if it has the new minimum or maximum.
-  bool add(const AggregateSpec& spec, const JsonValue& document);
+  // For a count it may stand for several.
+  bool add(const AggregateSpec& spec, const JsonValue& document, uint64_t documents = 1);
   void merge(const AggregateSpec& spec, const AggregateState& other);
   JsonValue result(const AggregateSpec& spec) const;
 

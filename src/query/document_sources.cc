@@ -46,6 +46,13 @@ class FetchSource : public RowSource {
     }
   }
 
+  // Called before next(), and only if each row is a match.
+  Result<uint64_t> skip(uint64_t rows, const RunContext& context) override {
+    if (access_ != nullptr && access_->may_repeat()) return RowSource::skip(rows, context);
+    wanted_ = spec_.limit;
+    return child_->skip(rows, context);
+  }
+
  private:
   enum class Found : unsigned char { kLater, kNothing, kDocument };
   struct Ahead {
@@ -61,10 +68,10 @@ class FetchSource : public RowSource {
   // server's request has met the disk.
   Status read_ahead() {
     most_ = moment_.notes_reads() ? 1 : std::clamp<std::size_t>(2 * most_, 1, kMostAhead);
+    if (actual_.documents == wanted_) most_ = 1;  // a sort needs only the ties of its last row
     const bool is_cold = ReadBuffer::is_cold();
     if (is_cold) most_ = ReadPool::kMaximumReadsInFlight;
-    const uint64_t wanted = spec_.skip + std::min(spec_.limit, UINT64_MAX - spec_.skip);
-    const uint64_t left = wanted > actual_.documents ? wanted - actual_.documents : UINT64_MAX;
+    const uint64_t left = wanted_ > actual_.documents ? wanted_ - actual_.documents : UINT64_MAX;
     ahead_.resize(std::min<uint64_t>(most_, left));
     for (Ahead& document : ahead_) document.found = Found::kLater;
     next_ = prefetched_ = 0;
@@ -140,6 +147,7 @@ class FetchSource : public RowSource {
   ReadMoment& moment_;
   const QuerySpec& spec_;
   const std::unique_ptr<RowSource> child_;
+  uint64_t wanted_ = spec_.wanted_rows();
   WantedParts indexed_parts_;  // for is_first_entry()
   std::vector<Ahead> ahead_;
   std::size_t next_ = 0;                                        // of those
@@ -152,11 +160,18 @@ class FetchSource : public RowSource {
 class CoveredSource : public RowSource {
  public:
   CoveredSource(PlanNode& node, const RunContext& context)
-      : index_(*node.access->index), child_(make_source(*node.children.front(), context)) {}
+      : index_(*node.access->index),
+        is_read_(!node.access->exact || !context.spec.read_paths.empty() ||
+                 context.order == RowOrder::kSorted),
+        child_(make_source(*node.children.front(), context)) {}
+
+  Result<uint64_t> skip(uint64_t rows, const RunContext& context) override {
+    return child_->skip(rows, context);
+  }
 
   Result<bool> next(Row* row) override {
     ASHLAR_TRY_ASSIGN(const bool found, child_->next(row));
-    if (!found) return false;
+    if (!found || !is_read_) return found;
     ASHLAR_TRY_ASSIGN(auto values, index_.decode_values(row->order));
     row->document = JsonValue::object();
     for (std::size_t field = 0; field < values.size(); ++field) {
@@ -183,6 +198,7 @@ class CoveredSource : public RowSource {
   }
 
   const Index& index_;
+  const bool is_read_;  // by a later step
   const std::unique_ptr<RowSource> child_;
 };
 
@@ -195,7 +211,7 @@ class FilterSource : public RowSource {
         are_matches_(are_matches(*node.children.front())),
         is_fetched_(node.children.front()->kind == PlanNode::Kind::kFetch),
         is_read_(!context.spec.read_paths.empty()),
-        may_move_(context.may_change && context.order == RowOrder::kByIndex),
+        may_move_(context.spec.may_change && context.order == RowOrder::kByIndex),
         child_(make_source(*node.children.front(), context)) {}
 
   Result<bool> next(Row* row) override {
@@ -203,6 +219,10 @@ class FilterSource : public RowSource {
       ASHLAR_TRY_ASSIGN(const bool found, next_match(row));
       if (!found || !may_move_ || shown_.insert(row->key).second) return found;
     }
+  }
+
+  Result<uint64_t> skip(uint64_t rows, const RunContext& context) override {
+    return are_matches_ ? child_->skip(rows, context) : RowSource::skip(rows, context);
   }
 
  private:
@@ -219,7 +239,7 @@ class FilterSource : public RowSource {
       if (is_match) return true;
       // A row made from an index entry has no text.
       const Result<bool> matched =
-          matcher_.matches(row->document, std::max(row->text.size(), row->order.size()));
+          matcher_.matches(row->key, row->document, std::max(row->text.size(), row->order.size()));
       if (!matched.ok()) return about_document(row->key, matched.status());
       if (*matched) return true;
     }
@@ -246,17 +266,28 @@ class LimitSource : public RowSource {
         child_(make_source(*node.children.front(), context)) {}
 
   Result<bool> next(Row* row) override {
-    for (; to_skip_ > 0 && left_ > 0; --to_skip_) {
-      ASHLAR_TRY_ASSIGN(const bool found, child_->next(row));
-      if (!found) return false;
-      context_.note_row(*row);
-    }
+    ASHLAR_TRY(begin());
     if (left_ == 0) return false;
     --left_;
     return child_->next(row);
   }
 
+  Result<uint64_t> skip(uint64_t rows, const RunContext& context) override {
+    ASHLAR_TRY(begin());
+    if (left_ == 0) return 0;
+    ASHLAR_TRY_ASSIGN(const uint64_t passed, child_->skip(std::min(rows, left_), context));
+    left_ -= passed;
+    return passed;
+  }
+
  private:
+  Status begin() {
+    if (to_skip_ == 0 || left_ == 0) return {};
+    ASHLAR_TRY_ASSIGN(const uint64_t passed, child_->skip(to_skip_, context_));
+    if (passed < std::exchange(to_skip_, 0)) left_ = 0;
+    return {};
+  }
+
   const RunContext& context_;
   uint64_t to_skip_;
   uint64_t left_;

@@ -17,6 +17,8 @@ std::string_view step_name(Kind kind) {
   switch (kind) {
     case Kind::kScan:
       return "scan";
+    case Kind::kKeyList:
+      return "listed keys";
     case Kind::kIndexScan:
       return "index scan";
     case Kind::kByKey:

@@ -1,6 +1,7 @@
 #include "query/field_bounds.h"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "base/key_prefix.h"
@@ -75,6 +76,10 @@ bool condition_values(const FilterNode& node, ValueSet* values, bool* exact) {
       return true;
     case FilterOperator::kModulo:
       *values = values_of_type(ValueType::kNumber);
+      *exact = false;
+      return true;
+    case FilterOperator::kEqualIgnoringCase:
+      *values = values_of_type(ValueType::kString);
       *exact = false;
       return true;
     case FilterOperator::kMatches:
@@ -214,6 +219,19 @@ class Bounds {
   const bool of_element_;
 };
 
+// Combines the sets that `of_condition` gives for the conditions of `and` and `or`.
+template <typename OfCondition, typename Both>
+ValueSet combine(const FilterNode& filter, const OfCondition& of_condition, const Both& both) {
+  if (filter.op != FilterOperator::kAnd && filter.op != FilterOperator::kOr)
+    return of_condition(filter);
+  std::vector<ValueSet> parts;
+  for (const FilterNodePtr& child : filter.children)
+    parts.push_back(combine(*child, of_condition, both));
+  if (filter.op == FilterOperator::kOr) return ValueSet::union_of(parts);
+  parts.resize(std::min(parts.size(), kConsideredConditions));
+  return std::accumulate(parts.begin(), parts.end(), ValueSet::all(), both);
+}
+
 void collect_conjuncts(const FilterNode& filter, std::vector<const FilterNode*>* conjuncts) {
   if (filter.op != FilterOperator::kAnd) {
     conjuncts->push_back(&filter);
@@ -254,6 +272,26 @@ bool implies_part(const FilterNode& filter, const FilterNode& part) {
 
 ValueSet field_bounds(const FilterNode& filter, const SingularPath& field, bool single_valued) {
   return Bounds(field.steps(), single_valued, false).of(filter);
+}
+
+ValueSet key_bounds(const FilterNode& filter) {
+  const auto of_condition = [](const FilterNode& node) {
+    return node.op == FilterOperator::kKey ? field_bounds(*node.children.front(), {}, true)
+                                           : ValueSet::all();
+  };
+  return combine(filter, of_condition,
+                 [](const auto& a, const auto& b) { return intersect(a, b); });
+}
+
+ValueSet caseless_bounds(const FilterNode& filter, const SingularPath& field) {
+  const auto of_condition = [&](const FilterNode& node) {
+    const bool bounds =
+        node.op == FilterOperator::kEqualIgnoringCase && is_path(node.path, field.steps());
+    return bounds ? ValueSet::point(node.operand) : ValueSet::all();
+  };
+  // Values that differ may be equal here, so the sets cannot be intersected.
+  return combine(filter, of_condition,
+                 [](const auto& a, const auto& b) { return a.is_all() ? b : a; });
 }
 
 std::vector<ValueSet> required_points(const FilterNode& filter, const SingularPath& field) {

@@ -21,6 +21,11 @@ inline constexpr std::size_t kConsideredConditions = 200;
 // for one and the same value, else only one of them can be used.
 ValueSet field_bounds(const FilterNode& filter, const SingularPath& field, bool single_valued);
 
+// The same for the document's key.
+ValueSet key_bounds(const FilterNode& filter);
+// The same for an index that ignores case, from the filter's $ieq alone.
+ValueSet caseless_bounds(const FilterNode& filter, const SingularPath& field);
+
 // Single values, other than arrays, each of which every matching document has at `field`: those of
 // $all, and of equalities joined by `and`. Each of them can serve as the bounds.
 std::vector<ValueSet> required_points(const FilterNode& filter, const SingularPath& field);

@@ -10,18 +10,8 @@ namespace ashlar {
 GroupCursor::GroupCursor(std::unique_ptr<QueryRun> run, GroupingSpec spec, Engine& engine,
                          Result result)
     : spec_(std::move(spec)), grouper_(engine, spec_), result_(result) {
-  status_ = collect(*run);
+  status_ = grouper_.collect(*run);
   next();
-}
-
-Status GroupCursor::collect(QueryRun& run) {
-  if (run.plan().covered) grouper_.take_spellings_from(&run);
-  for (;;) {
-    ASHLAR_TRY_ASSIGN(const bool found, run.next());
-    if (!found) return grouper_.finish();
-    ASHLAR_TRY(result_ == Result::kGroups ? grouper_.add(run.row())
-                                          : grouper_.add_each_value(run.row()));
-  }
 }
 
 void GroupCursor::next() {

@@ -23,7 +23,6 @@ class GroupCursor : public Cursor {
   const Status& status() const override { return status_; }
 
  private:
-  Status collect(QueryRun& run);
   Status load();
 
   const GroupingSpec spec_;

@@ -1,5 +1,6 @@
 #include "query/grouping.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -37,7 +38,9 @@ Result<GroupingSpec> GroupingSpec::make(const Grouping& grouping) {
   }
   std::set<std::string> names;
   for (const std::string& field : grouping.by) {
-    ASHLAR_TRY_ASSIGN(SingularPath path, parse_field(field));
+    if (field.ends_with(kEachElement) && std::exchange(spec.each, spec.by.size()))
+      return Status::invalid_argument("only one field of a grouping can have [*]");
+    ASHLAR_TRY_ASSIGN(SingularPath path, parse_field(without_each(field)));
     spec.by.push_back({std::move(path), field});
     names.insert(field);
   }
@@ -51,38 +54,60 @@ Result<GroupingSpec> GroupingSpec::make(const Grouping& grouping) {
   return spec;
 }
 
-std::vector<SingularPath> GroupingSpec::paths() const {
-  std::vector<SingularPath> paths;
-  for (const Field& field : by) paths.push_back(field.path);
+Result<std::unique_ptr<QueryRun>> GroupingSpec::start(QueryMoment moment, std::string_view prefix,
+                                                      std::string_view filter,
+                                                      const QueryOptions& options,
+                                                      bool distinct) const {
+  const QueryOptions plain{.limit = options.limit,
+                           .skip = options.skip,
+                           .plan = options.plan,
+                           .progress = options.progress};
+  ASHLAR_TRY_ASSIGN(QuerySpec spec, QuerySpec::make(prefix, filter, plain));
+  spec.reads_paths_only = true;
+  for (const Field& field : by) spec.read_paths.push_back(field.path);
   for (const AggregateSpec& value : values) {
-    if (value.kind != Aggregate::Kind::kCount) paths.push_back(value.path);
+    if (value.kind != Aggregate::Kind::kCount) spec.read_paths.push_back(value.path);
   }
-  return paths;
+  spec.distinct = distinct;
+  spec.counts_values = !distinct && each && spec.read_paths.size() == 1;
+  return QueryRun::start(std::move(spec), std::move(moment));
+}
+
+Status Grouper::collect(QueryRun& run) {
+  if (run.plan().covered) covered_run_ = &run;
+  for (;;) {
+    ASHLAR_TRY_ASSIGN(const bool found, run.next());
+    if (!found) return finish();
+    ASHLAR_TRY(add(run.row()));
+  }
 }
 
 Status Grouper::add(const Row& row) {
-  JsonValue::Array values;
-  for (const GroupingSpec::Field& field : spec_.by) {
-    values.push_back(value_at(row.document, field.path));
+  JsonValue::Array values(spec_.by.size());
+  for (std::size_t field = 0; field < values.size(); ++field) {
+    if (field != spec_.each) values[field] = value_at(row.document, spec_.by[field].path);
   }
-  return add_to(std::move(values), row);
-}
-
-Status Grouper::add_each_value(const Row& row) {
-  Status status;
-  const auto add_one = [&](const JsonValue& value) {
-    status = add_to({value}, row);
-    return !status.ok();
-  };
-  visit_path_values(row.document, spec_.by.front().path, [&](const JsonValue* value) {
-    if (value == nullptr) return add_one(JsonValue());
-    if (!value->is_array()) return add_one(*value);
-    for (const JsonValue& element : value->as_array()) {
-      if (add_one(element)) return true;
+  if (!spec_.each) return add_to(std::move(values), row);
+  const JsonValue null;
+  std::vector<const JsonValue*> elements;
+  visit_path_values(row.document, spec_.by[*spec_.each].path, [&](const JsonValue* value) {
+    if (value == nullptr || !value->is_array()) {
+      elements.push_back(value != nullptr ? value : &null);
+    } else {
+      for (const JsonValue& element : value->as_array()) elements.push_back(&element);
     }
     return false;
   });
-  return status;
+  const auto is_before = [](const JsonValue* a, const JsonValue* b) {
+    return comes_before(*a, *b);
+  };
+  std::ranges::stable_sort(elements, is_before);
+  for (std::size_t at = 0; at < elements.size(); ++at) {
+    if (at > 0 && !is_before(elements[at - 1], elements[at])) continue;
+    values[*spec_.each] = *elements[at];
+    ASHLAR_TRY(add_to(values, row));
+  }
+  return {};
 }
 
 Status Grouper::respell(std::string_view key, const SingularPath& path, JsonValue* value) {
@@ -120,7 +145,7 @@ Status Grouper::add_to(JsonValue::Array values, const Row& row) {
   for (std::size_t number = 0; number < spec_.values.size(); ++number) {
     AggregateState& state = group.states[number];
     bytes_ -= is_new ? 0 : state.bytes();
-    if (state.add(spec_.values[number], row.document) && covered_run_ != nullptr) {
+    if (state.add(spec_.values[number], row.document, row.count) && covered_run_ != nullptr) {
       group.extreme_keys.resize(spec_.values.size());
       bytes_ = bytes_ + row.key.size() - group.extreme_keys[number].size();
       group.extreme_keys[number] = row.key;

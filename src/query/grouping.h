@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,16 @@
 
 namespace ashlar {
 
+inline constexpr std::string_view kEachElement = "[*]";
+inline std::string_view without_each(std::string_view field) {
+  return field.substr(0, field.size() - (field.ends_with(kEachElement) ? kEachElement.size() : 0));
+}
+
+// What count_by asks for.
+inline Grouping counts_of_values(std::string_view field) {
+  return {{std::string(without_each(field)).append(kEachElement)}, {count()}};
+}
+
 struct GroupingSpec {
   struct Field {
     SingularPath path;
@@ -19,14 +30,18 @@ struct GroupingSpec {
   };
   std::vector<Field> by;
   std::vector<AggregateSpec> values;
+  // The field that is written tags[*]. A document is in the group of each different element.
+  std::optional<std::size_t> each;
 
   //   kInvalidArgument  a field is wrong, or two members of the result have the same name.
   static Result<GroupingSpec> make(const Grouping& grouping);
-  // All that is read of a document.
-  std::vector<SingularPath> paths() const;
+  // Starts the query for its documents. Of the options it takes limit, skip, plan and progress.
+  Result<std::unique_ptr<QueryRun>> start(QueryMoment moment, std::string_view prefix,
+                                          std::string_view filter, const QueryOptions& options,
+                                          bool distinct = false) const;
 };
 
-// Documents go in by add(); groups come out in the order of their values, as JSON objects.
+// Documents go in by collect(); groups come out in the order of their values, as JSON objects.
 //
 // Memory: groups are kept in memory while they fit into what an ExternalSorter takes at least, then
 // in temporary files. Threads: one at a time.
@@ -35,15 +50,8 @@ class Grouper {
   // Without `values`, groups come out as the values alone: the spec has one field then.
   Grouper(Engine& engine, const GroupingSpec& spec) : spec_(spec), sorter_(engine, {}) {}
 
-  // For a run whose rows are made from index entries: values that results show are then read from
-  // their documents. The run must stay until finish() has returned.
-  void take_spellings_from(QueryRun* run) { covered_run_ = run; }
-
-  Status add(const Row& row);
-  // For distinct(): each value at the first field, elements of arrays each on their own.
-  Status add_each_value(const Row& row);
-  // Goes before the first group.
-  Status finish();
+  // Takes all rows of the run, and goes before the first group.
+  Status collect(QueryRun& run);
   // The next group: its values, in their order, and its states. False at the end.
   Result<bool> next(JsonValue::Array* values, std::vector<AggregateState>* states);
   // As an object.
@@ -57,12 +65,15 @@ class Grouper {
     std::vector<std::string> extreme_keys{};
   };
 
+  Status add(const Row& row);
+  Status finish();
   Status add_to(JsonValue::Array values, const Row& row);
   Status respell(std::string_view key, const SingularPath& path, JsonValue* value);
   Status respell_extremes(Group* group);
   Status spill();
 
   const GroupingSpec& spec_;
+  // If its rows are made from index entries: values that results show are read from documents.
   QueryRun* covered_run_ = nullptr;
   ExternalSorter sorter_;
   std::map<std::string, Group> groups_;  // by order keys of their values

@@ -1,11 +1,13 @@
 #include "query/index_access.h"
 
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <utility>
 
 #include "base/key_prefix.h"
 #include "base/try.h"
+#include "document/json_order.h"
 #include "query/field_bounds.h"
 
 namespace ashlar {
@@ -239,6 +241,7 @@ bool is_field(const Index& index, const SingularPath& path) {
 bool may_bound(const FilterNode& filter, const SingularPath& path) {
   switch (filter.op) {
     case FilterOperator::kTrue:
+    case FilterOperator::kKey:
       return false;
     case FilterOperator::kAnd:
     case FilterOperator::kOr:
@@ -251,8 +254,21 @@ bool may_bound(const FilterNode& filter, const SingularPath& path) {
   }
 }
 
-bool is_number_or_string(const JsonValue& value) {
-  return value.is_number() || value.is_string();
+bool is_exact_operand(const JsonValue& value) {
+  return value.is_number() || value.is_string() || value.kind() == JsonValue::Kind::kBool;
+}
+
+// The one value that the condition asks for at the path; null if it is another condition.
+const JsonValue* required_value(const FilterNode& filter, const SingularPath& path) {
+  const bool is_list = filter.op == FilterOperator::kAll || filter.op == FilterOperator::kIn;
+  if (is_list ? filter.sorted.size() != 1 : filter.op != FilterOperator::kEqual) return nullptr;
+  const JsonValue& value = is_list ? filter.sorted.front() : filter.operand;
+  return same_path(filter.path, path) && is_exact_operand(value) ? &value : nullptr;
+}
+
+// An array that a position selects has entries for its elements, which no comparison looks at.
+bool selects_position(const SingularPath& path) {
+  return std::ranges::any_of(path.steps(), &PathStep::is_index);
 }
 
 // Whether field_bounds() has exactly the values that a filter lets through at the path, and the
@@ -270,22 +286,27 @@ bool is_exact(const FilterNode& filter, const SingularPath& path) {
     case FilterOperator::kLessEqual:
     case FilterOperator::kGreater:
     case FilterOperator::kGreaterEqual:
-      return is_number_or_string(filter.operand) && same_path(filter.path, path);
+      return is_exact_operand(filter.operand) && same_path(filter.path, path);
     case FilterOperator::kIn:
       return same_path(filter.path, path) &&
-             std::all_of(filter.sorted.begin(), filter.sorted.end(), is_number_or_string);
+             std::all_of(filter.sorted.begin(), filter.sorted.end(), is_exact_operand);
     default:
-      return false;
+      return required_value(filter, path) != nullptr;
   }
 }
 
 // Whether the bounds say all that the filter does. May say no where it is so.
 bool says_all(const IndexAccess& access, const FilterNode& filter) {
   const Index& index = *access.index;
-  if (filter.op == FilterOperator::kTrue) return true;
+  if (filter.op == FilterOperator::kTrue || same_filter(filter, index.filter().root())) return true;
   if (index.collation() != nullptr) return false;
   for (std::size_t field = 0; field < access.bounded_values.size(); ++field) {
-    if (!access.many_values[field] && is_exact(filter, index.path(field))) return true;
+    const SingularPath& path = index.path(field);
+    if (!access.many_values[field] && is_exact(filter, path)) return true;
+    const JsonValue* const value = required_value(filter, path);
+    if (value != nullptr && field < access.fixed_fields && !selects_position(path) &&
+        access.bounded_values[field].contains(*value))
+      return true;
   }
   return filter.op == FilterOperator::kAnd && filter.children.size() <= kConsideredConditions &&
          std::all_of(filter.children.begin(), filter.children.end(),
@@ -296,6 +317,7 @@ bool says_all(const IndexAccess& access, const FilterNode& filter) {
 bool is_answered(const Index& index, const FilterNode& filter) {
   switch (filter.op) {
     case FilterOperator::kTrue:
+    case FilterOperator::kKey:
       return true;
     case FilterOperator::kAnd:
     case FilterOperator::kOr:
@@ -316,6 +338,60 @@ bool is_answered(const Index& index, const FilterNode& filter) {
   }
 }
 
+// Whether the index has every field that the query reads.
+bool has_all_fields(const Index& index, const QuerySpec& spec) {
+  const auto is_there = [&](const SingularPath& path) { return is_field(index, path); };
+  const bool reads_fields = spec.reads_paths_only
+                                ? std::ranges::all_of(spec.read_paths, is_there)
+                                : spec.projection.kind == Projection::Kind::kNothing;
+  return reads_fields && is_answered(index, spec.filter.root()) &&
+         std::ranges::all_of(spec.sort, is_there, &SortPath::path);
+}
+
+// Whether a document can be put together from the values of an entry.
+bool has_separate_fields(const Index& index) {
+  for (std::size_t one = 0; one < index.field_count(); ++one) {
+    if (!has_names_only(index.path(one))) return false;
+    for (std::size_t other = 0; other < index.field_count(); ++other) {
+      if (one != other && is_prefix(index.path(one), index.path(other))) return false;
+    }
+  }
+  return index.collation() == nullptr;
+}
+
+// Such an entry's key is its values, so one get finds it. A transaction scans instead, which also
+// leaves out the entries of other slots.
+Status look_up_unique(ReadMoment& moment, IndexAccess* access) {
+  access->entries = 1;
+  if (moment.notes_reads()) return {};
+  const std::string key = access->index->entries_begin() + access->bounds.front().from;
+  std::string value;
+  const Status found = moment.get(key, &value);
+  std::vector<IndexAccess::KnownEntry>& known = access->known_entries.emplace();
+  if (found.is(StatusCode::kNotFound)) return {};
+  ASHLAR_TRY(found);
+  ASHLAR_TRY_ASSIGN(const IndexEntry entry, split_entry(key, value));
+  known.push_back({std::string(entry.values), std::string(entry.key)});
+  return {};
+}
+
+// An array's entry may be that of a whole value or of an element.
+Result<bool> has_nested_arrays(const IndexAccess& access, const IndexBounds& arrays,
+                               ReadMoment& moment) {
+  const Index& index = *access.index;
+  const std::size_t front = access.bounds.front().from.size();
+  const auto cursor = IndexReader(access.index, moment).entries(arrays);
+  for (; cursor->valid(); cursor->next()) {
+    std::string_view values = cursor->entry().values.substr(front);
+    if (values.find(values.front(), 1) == std::string_view::npos) continue;  // the byte of the type
+    ASHLAR_TRY_ASSIGN(const JsonValue array,
+                      take_order_key(&values, index.descending(access.fixed_fields)));
+    if (std::ranges::any_of(array.as_array(), &JsonValue::is_array)) return true;
+  }
+  ASHLAR_TRY(cursor->status());
+  return false;
+}
+
 }  // namespace
 
 bool is_usable(const Index& index, const std::string& prefix, const FilterNode& filter) {
@@ -330,12 +406,10 @@ bool is_usable(const Index& index, const std::string& prefix, const FilterNode& 
 }
 
 bool may_help(const Index& index, const QuerySpec& spec) {
-  if (!spec.sort.empty() || spec.reads_paths_only || spec.after ||
-      spec.projection.kind == Projection::Kind::kNothing) {
-    return true;
-  }
   if (index.options().sparse || !index.filter().matches_everything()) return true;
-  return may_bound(spec.filter.root(), index.path(0));
+  if (may_bound(spec.filter.root(), index.path(0))) return true;
+  if (!spec.sort.empty() && same_path(spec.sort.front().path, index.path(0))) return true;
+  return has_all_fields(index, spec);
 }
 
 Result<bool> rules_out(const std::shared_ptr<const Index>& index, const std::string& prefix,
@@ -362,6 +436,11 @@ Result<IndexAccess> make_index_access(std::shared_ptr<const Index> index, const 
     ASHLAR_TRY_ASSIGN(const bool many, reader.has_trait(IndexTrait::kManyValues, field));
     access.many_values.push_back(many);
     ValueSet values = field_bounds(filter, access.index->path(field), !many);
+    if (const Collation* rules = access.index->collation();
+        rules != nullptr && rules->ignores_case()) {
+      ValueSet caseless = caseless_bounds(filter, access.index->path(field));
+      if (!caseless.is_all()) values = std::move(caseless);
+    }
     if (!values.is_all() && values.overlaps_arrays()) {
       ASHLAR_TRY_ASSIGN(const bool long_arrays, reader.has_trait(IndexTrait::kLongArrays, field));
       if (long_arrays) values = ValueSet::all();
@@ -371,6 +450,14 @@ Result<IndexAccess> make_index_access(std::shared_ptr<const Index> index, const 
   }
   BoundsBuilder(&access).build(sets);
   access.exact = says_all(access, filter);
+  const auto is_exclusive = [](const ValueSet& values) {
+    return is_exact_operand(values.intervals().front().low.value);
+  };
+  if (access.index->options().unique && access.in_key_order &&
+      std::ranges::all_of(access.bounded_values, is_exclusive)) {
+    ASHLAR_TRY(look_up_unique(moment, &access));
+    return access;
+  }
   const bool may_be_few = access.bounds.size() == 1 && access.fixed_fields > 0 &&
                           access.fixed_fields == access.bounded_values.size();
   if (may_be_few && !moment.notes_reads()) ASHLAR_TRY(look_for_few(reader, &access));
@@ -393,49 +480,62 @@ Result<std::optional<uint64_t>> count_entries(const IndexAccess& access, ReadMom
   return std::optional(entries);
 }
 
-std::optional<IndexOrder> order_of(const IndexAccess& access, const QuerySpec& spec) {
+IndexOrder order_of(const IndexAccess& access, const QuerySpec& spec) {
   const Index& index = *access.index;
-  std::optional<bool> reverse;
-  std::size_t merged_fields = 0;
+  IndexOrder order{.first_field = access.fixed_fields, .end_field = access.fixed_fields};
+  bool has_direction = false;
   std::size_t field = 0;
   for (const SortPath& wanted : spec.sort) {
-    const std::size_t passed = reverse ? access.fixed_fields : fields_before_order(access);
+    const std::size_t passed = has_direction ? access.fixed_fields : fields_before_order(access);
     while (field < passed && !same_path(index.path(field), wanted.path)) ++field;
-    if (field == index.field_count() || !same_path(index.path(field), wanted.path)) {
-      return std::nullopt;
+    if (field == index.field_count() || !same_path(index.path(field), wanted.path) ||
+        access.many_values[field] || index.options().collation != spec.locale)
+      break;
+    if (order.sort_fields == 0) order.first_field = field;
+    if (field >= access.fixed_fields) {
+      const bool opposite = index.descending(field) != wanted.descending;
+      if (has_direction && order.reverse != opposite) break;
+      if (field > access.fixed_fields && !has_direction)
+        order.first_field = order.merged_fields = field;
+      has_direction = true;
+      order.reverse = opposite;
+      order.end_field = field + 1;
     }
-    if (access.many_values[field] || index.options().collation != spec.locale) return std::nullopt;
-    const bool opposite = index.descending(field) != wanted.descending;
-    if (field >= access.fixed_fields && reverse.value_or(opposite) != opposite) {
-      return std::nullopt;
-    }
-    if (field > access.fixed_fields && !reverse) merged_fields = field;
-    if (field >= access.fixed_fields) reverse = opposite;
+    ++order.sort_fields;
     ++field;
   }
-  return IndexOrder{reverse.value_or(false), merged_fields};
+  return order;
+}
+
+Result<std::optional<std::vector<IndexBounds>>> bounds_to_count(const IndexAccess& access,
+                                                                const QuerySpec& spec,
+                                                                ReadMoment& moment) {
+  const Index& index = *access.index;
+  const std::size_t field = access.fixed_fields;
+  std::optional<std::vector<IndexBounds>> none;
+  if (!spec.counts_values || spec.limit != UINT64_MAX || spec.skip != 0 || !access.exact ||
+      access.known_entries || access.bounded_values.size() != field ||
+      field == index.field_count() || !same_path(index.path(field), spec.read_paths.front()) ||
+      selects_position(index.path(field)) || !has_separate_fields(index) ||
+      std::find(access.many_values.begin() + static_cast<std::ptrdiff_t>(field) + 1,
+                access.many_values.end(), true) != access.many_values.end())
+    return none;
+  const IndexBounds& all = access.bounds.front();
+  const ValueSet any_array = ValueSet::within_class(JsonValue::array(), {}, {});
+  IndexBounds arrays = bounds_of(index, field, all.from, any_array.intervals().front());
+  if (access.many_values[field]) {
+    ASHLAR_TRY_ASSIGN(const bool are_long,
+                      IndexReader(access.index, moment).has_trait(IndexTrait::kLongArrays, field));
+    ASHLAR_TRY_ASSIGN(const bool are_nested,
+                      are_long ? true : has_nested_arrays(access, arrays, moment));
+    if (are_nested) return none;
+  }
+  return std::optional(std::vector<IndexBounds>{{all.from, arrays.from}, {arrays.to, all.to}});
 }
 
 bool covers(const IndexAccess& access, const QuerySpec& spec) {
-  const Index& index = *access.index;
-  if (index.collation() != nullptr ||
-      std::find(access.many_values.begin(), access.many_values.end(), true) !=
-          access.many_values.end()) {
-    return false;
-  }
-  for (std::size_t one = 0; one < index.field_count(); ++one) {
-    if (!has_names_only(index.path(one))) return false;
-    for (std::size_t other = 0; other < index.field_count(); ++other) {
-      if (one != other && is_prefix(index.path(one), index.path(other))) return false;
-    }
-  }
-  const auto is_there = [&](const SingularPath& path) { return is_field(index, path); };
-  const bool reads_fields =
-      spec.reads_paths_only ? std::all_of(spec.read_paths.begin(), spec.read_paths.end(), is_there)
-                            : spec.projection.kind == Projection::Kind::kNothing;
-  return reads_fields && is_answered(index, spec.filter.root()) &&
-         std::all_of(spec.sort.begin(), spec.sort.end(),
-                     [&](const SortPath& field) { return is_there(field.path); });
+  return std::ranges::none_of(access.many_values, std::identity()) &&
+         has_separate_fields(*access.index) && has_all_fields(*access.index, spec);
 }
 
 bool may_skip_values(const IndexAccess& access, const QuerySpec& spec) {

@@ -32,8 +32,14 @@ Result<IndexAccess> make_index_access(std::shared_ptr<const Index> index, const 
 Result<std::optional<uint64_t>> count_entries(const IndexAccess& access, ReadMoment& moment,
                                               uint64_t most);
 
-// How entries of this part come in the order of sorting, if they do.
-std::optional<IndexOrder> order_of(const IndexAccess& access, const QuerySpec& spec);
+// How entries of this part come in the order of the sort fields, or of the first few of them.
+IndexOrder order_of(const IndexAccess& access, const QuerySpec& spec);
+
+// Bounds in which counting the entries of each value answers QuerySpec::counts_values, if there are
+// such. They leave out whole arrays. Errors of reading.
+Result<std::optional<std::vector<IndexBounds>>> bounds_to_count(const IndexAccess& access,
+                                                                const QuerySpec& spec,
+                                                                ReadMoment& moment);
 
 // Whether entries alone answer the query: each document has one entry, and the values that it reads
 // are in it.

@@ -1,5 +1,6 @@
 // Rows as sets of keys: sorting, intersection, union.
 #include <algorithm>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -15,6 +16,30 @@ void make_key_row(Row* row) {
   row->text.clear();
   row->parsed = Row::Parsed::kNothing;
 }
+
+class KeyListSource : public RowSource {
+ public:
+  KeyListSource(const RunContext& context, std::span<const ValueInterval> keys)
+      : spec_(context.spec), keys_(keys) {
+    if (context.order == RowOrder::kByKey && spec_.after) after_ = spec_.after->key;
+  }
+
+  Result<bool> next(Row* row) override {
+    while (next_ < keys_.size()) {
+      const std::string& key = keys_[next_++].low.value.as_text();
+      if (key <= after_ || !key.starts_with(spec_.prefix)) continue;
+      row->begin(key, {});
+      return true;
+    }
+    return false;
+  }
+
+ private:
+  const QuerySpec& spec_;
+  const std::span<const ValueInterval> keys_;
+  std::string after_;
+  std::size_t next_ = 0;
+};
 
 class ByKeySource : public RowSource {
  public:
@@ -155,6 +180,11 @@ class UnionSource : public MergedSource {
 
 }  // namespace
 
+std::unique_ptr<RowSource> make_key_list(const RunContext& context) {
+  std::span<const ValueInterval> keys;
+  if (context.spec.keys) keys = context.spec.keys->intervals();
+  return std::make_unique<KeyListSource>(context, keys);
+}
 std::unique_ptr<RowSource> make_by_key(PlanNode& node, const RunContext& context) {
   return std::make_unique<ByKeySource>(node, context);
 }

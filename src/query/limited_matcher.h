@@ -28,7 +28,7 @@ class LimitedMatcher {
 
   // `text_bytes` is the document's length.
   //   kTooLarge  beyond these limits, or those of check_document_steps().
-  Result<bool> matches(const JsonValue& document, std::size_t text_bytes);
+  Result<bool> matches(std::string_view key, const JsonValue& document, std::size_t text_bytes);
 
  private:
   const FilterNodePtr filter_;

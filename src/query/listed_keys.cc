@@ -55,18 +55,18 @@ Result<ListedChange> ListedChange::make(std::string_view prefix, std::string_vie
 
 Result<ListedChange::Action> ListedChange::decide(std::string_view key, std::string_view value,
                                                   std::string* changed) {
-  const Result<Action> action = action_for(value, changed);
+  const Result<Action> action = action_for(key, value, changed);
   if (!action.ok()) return about_document(key, action.status());
   bytes_ += *action == Action::kSet ? std::max(value.size(), changed->size()) : value.size();
   if (bytes_ <= kMaximumBytes || keys_.size() == 1) return *action;
   return Status::too_large("the documents are too large for one batch");
 }
 
-Result<ListedChange::Action> ListedChange::action_for(std::string_view value,
+Result<ListedChange::Action> ListedChange::action_for(std::string_view key, std::string_view value,
                                                       std::string* changed) {
   ASHLAR_TRY_ASSIGN(const bool is_document, parse_document(value, wanted_, &parts_));
   if (!is_document) return Action::kNone;
-  ASHLAR_TRY_ASSIGN(const bool is_match, matcher_.matches(parts_, value.size()));
+  ASHLAR_TRY_ASSIGN(const bool is_match, matcher_.matches(key, parts_, value.size()));
   if (!is_match) return Action::kNone;
   ++matches_;
   if (!update_) return Action::kDelete;

@@ -51,7 +51,7 @@ class ListedChange {
   explicit ListedChange(const QuerySpec& spec)
       : wanted_(spec.wanted_parts()), matcher_(spec.filter) {}
 
-  Result<Action> action_for(std::string_view value, std::string* changed);
+  Result<Action> action_for(std::string_view key, std::string_view value, std::string* changed);
 
   WantedParts wanted_;
   LimitedMatcher matcher_;

@@ -37,6 +37,7 @@ bool are_matches(const PlanNode& node) {
   const auto is_said = [](const auto& child) { return are_matches(*child); };
   switch (node.kind) {
     case PlanNode::Kind::kScan:
+    case PlanNode::Kind::kKeyList:
       return false;
     case PlanNode::Kind::kIndexScan:
       return node.access->exact;

@@ -51,11 +51,19 @@ struct IndexOrder {
   // The order begins behind so many fields: entries that differ in these come from several bounds,
   // which are read side by side. 0: bounds follow one another.
   std::size_t merged_fields = 0;
+  // The index's fields [first_field, end_field) make the order. Entries that are equal in them tie.
+  std::size_t first_field = 0;
+  std::size_t end_field = 0;
+  std::size_t sort_fields = 0;  // how many of the query's they are
+  // Ties need reordering to come by ascending key. It is off after a token of release 0.4.0 or
+  // earlier, whose pages have shown them as the index has them.
+  bool orders_ties = false;
 };
 
 struct PlanNode {
   enum class Kind : unsigned char {
     kScan,       // all documents with the prefix, by key
+    kKeyList,    // the keys that the filter lists, ascending; rows have no document
     kIndexScan,  // a part of an index; rows have an order, and no document
     kByKey,      // sorts rows by key and drops repeated ones
     kIntersect,  // keys that all children have; children are sorted by key
@@ -76,11 +84,13 @@ struct PlanNode {
   };
 
   Kind kind = Kind::kScan;
-  // Of kIndexScan, and of the kFetch and kCovered above it; else null.
+  // Of kIndexScan, and of the kFetch, kCovered and kSort that rely on it; else null.
   std::shared_ptr<const IndexAccess> access;
   IndexOrder order;  // of the same
   // Of kIndexScan as a plan's root: one entry for each value of the first field, the first of them.
   bool skips_values = false;
+  // Of kIndexScan: one entry for each value of the first field that is not fixed, with Row::count.
+  bool counts_values = false;
   double estimated_rows = 0;
   Actual actual;
   std::vector<std::unique_ptr<PlanNode>> children;
@@ -99,7 +109,8 @@ struct Plan {
   std::string name;
   double cost = 0;  // microseconds, roughly
   RowOrder order = RowOrder::kByKey;
-  uint64_t index = 0;  // Index::order_number(), if it is an index's
+  uint64_t index =
+      0;  // Index::order_number(), if it is an index's; salted for IndexOrder::orders_ties
   bool covered = false;
 };
 

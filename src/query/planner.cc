@@ -26,6 +26,12 @@ constexpr double kTakenUnseen = 4;
 // Of what a scan would cost.
 constexpr double kShareForCounting = 0.02;
 constexpr char kScan[] = "scan";
+constexpr char kListedKeys[] = "keys";
+// The order of an unsorted query is that of its plan, so all of its pages are planned alike: as for
+// this many rows, whatever they skip.
+constexpr double kPlannedPageRows = 1000;
+// Marks the tokens of IndexOrder::orders_ties. An older release refuses them.
+constexpr uint64_t kOrderedTiesSalt = 0x9e3779b97f4a7c15;
 // The plan for a filter that no document matches.
 constexpr char kNothing[] = "nothing";
 
@@ -62,6 +68,8 @@ class Planner {
       : spec_(spec), indexes_(indexes), moment_(moment) {}
 
   Result<Plan> choose() {
+    if (spec_.keys && spec_.keys->is_points() && (forced().empty() || forced() == kListedKeys))
+      return listed_keys(spec_.keys->intervals().size());
     ASHLAR_TRY(prepare());
     if (!finds_few_) {
       ASHLAR_TRY_ASSIGN(const bool is_nothing, finds_nothing());
@@ -98,7 +106,10 @@ class Planner {
       if (forced().empty() && !may_help(*index, spec_)) continue;
       ASHLAR_TRY_ASSIGN(IndexAccess access,
                         make_index_access(index, spec_.filter.root(), moment_, resumed));
+      const bool is_enough = access.index->options().unique && access.in_key_order &&
+                             access.entries <= 1 && forced().empty() && !spec_.after;
       accesses_.push_back(std::make_shared<const IndexAccess>(std::move(access)));
+      if (is_enough) break;
     }
     finds_few_ =
         forced().empty() && !spec_.after &&
@@ -147,7 +158,8 @@ class Planner {
   }
 
   Status count_documents() {
-    const StoredRanges ranges = stored_ranges(spec_.prefix, end_of_prefix(spec_.prefix));
+    const auto [from, to] = spec_.key_range();
+    const StoredRanges ranges = stored_ranges(from, to);
     if (ranges.has_below) ASHLAR_TRY(add_estimate(ranges.below));
     if (ranges.has_behind) ASHLAR_TRY(add_estimate(ranges.behind));
     return {};
@@ -196,7 +208,8 @@ class Planner {
   }
 
   double wanted() const {
-    return static_cast<double>(spec_.limit) + static_cast<double>(spec_.skip);
+    if (spec_.sort.empty()) return std::max(kPlannedPageRows, static_cast<double>(spec_.page_rows));
+    return static_cast<double>(spec_.wanted_rows());
   }
 
   // --- Candidates ---
@@ -211,8 +224,15 @@ class Planner {
     plan.root = make_plan_node(Kind::kFilter, results_, std::move(source));
     plan.order = order.value_or(RowOrder::kSorted);
     if (!order) {
+      const PlanNode& documents = *plan.root->children.front();
       plan.root = make_plan_node(Kind::kSort, std::min(results_, wanted()), std::move(plan.root));
+      plan.root->access = documents.access;
+      plan.root->order = documents.order;
       cost += sort_cost(results_);
+      // It ends after the ties of its last row, whose number is a guess.
+      if (documents.order.end_field > 0 &&
+          documents.order.end_field > documents.access->fixed_fields)
+        cost *= std::min(1.0, (wanted() + std::sqrt(results_)) / std::max(results_, 1.0));
     } else if (wanted() < results_) {
       cost *= wanted() / results_;  // it ends early
     }
@@ -260,22 +280,70 @@ class Planner {
     plans_.push_back(std::move(plan));
   }
 
+  static std::unique_ptr<PlanNode> make_documents(const AccessPtr& access, IndexOrder order,
+                                                  bool covered) {
+    auto node = make_plan_node(covered ? Kind::kCovered : Kind::kFetch, access->entries,
+                               make_index_scan_node(access, order));
+    node->access = access;
+    node->order = order;
+    return node;
+  }
+
+  // One row for each value, with the number of its entries.
+  Status add_value_counts(const AccessPtr& access) {
+    ASHLAR_TRY_ASSIGN(auto bounds, bounds_to_count(*access, spec_, moment_));
+    if (!bounds) return {};
+    auto counted = std::make_shared<IndexAccess>(*access);
+    counted->bounds = *std::move(bounds);
+    auto source = make_documents(counted, {}, true);
+    source->children.front()->counts_values = true;
+    add("index " + access->index->name(), std::move(source), access->entries * kDeadEntryCost,
+        kStartCost, RowOrder::kByIndex, true);
+    return {};
+  }
+
+  // An index that has only the first sort fields lets the sort end early, if there is a limit.
+  void add_sorted_scan(const AccessPtr& access, IndexOrder order, bool covered) {
+    add("index " + access->index->name(),
+        make_documents(access, spec_.limit == UINT64_MAX ? IndexOrder() : order, covered),
+        access->entries * (kEntryCost + (covered ? 0 : kFetchCost)), start_cost(*access),
+        std::nullopt, covered);
+  }
+
   Status add_index_scan(const AccessPtr& access) {
-    const bool covered = ashlar::covers(*access, spec_);
-    const auto order = order_of(*access, spec_);
-    auto source = make_plan_node(covered ? Kind::kCovered : Kind::kFetch, access->entries,
-                                 make_index_scan_node(access, order.value_or(IndexOrder())));
-    source->access = access;
-    source->order = order.value_or(IndexOrder());
-    const double cost = access->entries * (kEntryCost + (covered ? 0 : kFetchCost));
+    const Index& index = *access->index;
+    bool covered = ashlar::covers(*access, spec_);
+    IndexOrder order = order_of(*access, spec_);
+    // A token of a plan that sorts is good for every plan that does, not for an index's order.
+    if (order.sort_fields < spec_.sort.size() ||
+        (spec_.after && spec_.after->plan.empty() && !spec_.sort.empty())) {
+      add_sorted_scan(access, order, covered);
+      return {};
+    }
+    ASHLAR_TRY(add_value_counts(access));
     if (covered && may_skip_values(*access, spec_)) {
       ASHLAR_TRY_ASSIGN(const double sharing,
                         IndexReader(access->index, moment_).entries_per_value(1));
       add_value_scan(access, access->entries / sharing);
     }
-    add("index " + access->index->name(), std::move(source), cost, start_cost(*access),
-        order ? std::optional(RowOrder::kByIndex) : std::nullopt, covered);
-    plans_.back().index = access->index->order_number();
+    const uint64_t number = index.order_number();
+    const bool is_longer = !spec_.sort.empty() && order.end_field < index.field_count();
+    order.orders_ties = spec_.after ? spec_.after->index == (number ^ kOrderedTiesSalt)
+                                    : order.reverse || order.merged_fields > 0 || is_longer;
+    // Each entry is a match of its own, so counting and skipping need no document.
+    const bool are_rows = access->exact && !access->may_repeat();
+    covered = covered || (are_rows && spec_.projection.kind == Projection::Kind::kNothing);
+    // Ties are read ahead, and the transaction may change them meanwhile.
+    if (order.orders_ties && spec_.may_change) covered = false;
+    double fetched = covered ? 0 : 1;
+    if (are_rows && !spec_.sort.empty())
+      fetched *= std::min(
+          1.0, static_cast<double>(spec_.limit) / std::max(1.0, std::min(wanted(), results_)));
+    const double first_ties = is_longer ? std::sqrt(access->entries) * kEntryCost : 0;
+    add("index " + index.name(), make_documents(access, order, covered),
+        access->entries * (kEntryCost + fetched * kFetchCost), start_cost(*access) + first_ties,
+        RowOrder::kByIndex, covered);
+    plans_.back().index = order.orders_ties ? number ^ kOrderedTiesSalt : number;
     return {};
   }
 
@@ -429,6 +497,14 @@ class Planner {
     return best;
   }
 
+  Plan listed_keys(std::size_t count) {
+    results_ = static_cast<double>(count);
+    add(kListedKeys,
+        make_plan_node(Kind::kFetch, results_, make_plan_node(Kind::kKeyList, results_)),
+        results_ * kFetchCost, 0, order_by_key(), false);
+    return std::move(plans_.back());
+  }
+
   // A union of no indexes.
   Plan nothing() {
     results_ = 0;
@@ -458,10 +534,6 @@ class Planner {
   }
 
   Result<Plan> cheapest() {
-    // A token of a plan that sorts is good for every plan that does, not for an index's order.
-    if (spec_.after && spec_.after->plan.empty() && !spec_.sort.empty()) {
-      for (const AccessPtr& access : accesses_) add_sorted_scan(access);
-    }
     Plan* best = nullptr;
     for (Plan& plan : plans_) {
       if (may_be_chosen(plan) && (best == nullptr || plan.cost < best->cost)) best = &plan;
@@ -477,14 +549,6 @@ class Planner {
                                       (names_no_index() ? kNoSuchIndex : ""));
     }
     return std::move(*best);
-  }
-
-  void add_sorted_scan(const AccessPtr& access) {
-    if (!order_of(*access, spec_)) return;
-    auto source = make_plan_node(Kind::kFetch, access->entries, make_index_scan_node(access));
-    source->access = access;
-    add("index " + access->index->name(), std::move(source),
-        access->entries * (kEntryCost + kFetchCost), start_cost(*access), std::nullopt, false);
   }
 
   const QuerySpec& spec_;

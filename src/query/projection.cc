@@ -5,6 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "document/json_text.h"
+#include "document/json_walker.h"
+
 namespace ashlar {
 namespace {
 
@@ -97,7 +100,42 @@ std::optional<JsonValue> leave_out(const JsonValue& value, const Rests& rests) {
   return map_parts(value, rests, leave_out);
 }
 
+class MemberCopier : public JsonWalker {
+ public:
+  using JsonWalker::JsonWalker;
+
+  bool copy(const Projection& projection, std::string* out) {
+    const auto copy_member = [&](std::string_view name) {
+      const char* const start = position();
+      if (!pass_value(1)) return false;
+      const bool is_named = std::ranges::any_of(
+          projection.paths, [&](const SingularPath& path) { return path.steps()[0].name == name; });
+      if (is_named != (projection.kind == Projection::Kind::kFields)) return true;
+      out->append(out->size() > 1 ? ",\"" : "\"").append(name).append("\":");
+      const std::string_view value(start, position());
+      // Only these are written otherwise than they are stored.
+      if (value.front() != '[' && value.front() != '{' && value.find('\\') == value.npos) {
+        out->append(value);
+      } else {
+        append_json(JsonValue::unparsed(value), out);
+      }
+      return true;
+    };
+    out->assign("{");
+    if (!walk_object(0, copy_member)) return false;
+    out->push_back('}');
+    return true;
+  }
+};
+
 }  // namespace
+
+bool project_by_copying(std::string_view text, const Projection& projection, std::string* out) {
+  const auto is_name = [](const SingularPath& path) {
+    return path.steps().size() == 1 && !path.steps().front().is_from_end();
+  };
+  return std::ranges::all_of(projection.paths, is_name) && MemberCopier(text).copy(projection, out);
+}
 
 JsonValue project(const JsonValue& document, const Projection& projection) {
   Rests rests;

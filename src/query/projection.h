@@ -14,4 +14,8 @@ namespace ashlar {
 // wanted is {}.
 JsonValue project(const JsonValue& document, const Projection& projection);
 
+// The text of the same result, by copying members, if every path is one name. False if project()
+// has to decide. `text` is a document.
+bool project_by_copying(std::string_view text, const Projection& projection, std::string* out);
+
 }  // namespace ashlar

@@ -33,30 +33,15 @@ Result<QuerySpec> keys_spec(std::string_view prefix, std::string_view filter,
   return QuerySpec::make(prefix, filter, keys);
 }
 
-Result<std::unique_ptr<QueryRun>> start_grouping(QueryMoment moment, std::string_view prefix,
-                                                 std::string_view filter,
-                                                 const QueryOptions& options,
-                                                 const GroupingSpec& grouping, bool distinct) {
-  QueryOptions plain;
-  plain.limit = options.limit;
-  plain.skip = options.skip;
-  plain.plan = options.plan;
-  plain.progress = options.progress;
-  ASHLAR_TRY_ASSIGN(QuerySpec spec, QuerySpec::make(prefix, filter, plain));
-  spec.reads_paths_only = true;
-  spec.read_paths = grouping.paths();
-  spec.distinct = distinct;
-  return QueryRun::start(std::move(spec), std::move(moment));
-}
-
 JsonRange run_grouping(QueryMoment moment, std::string_view prefix, std::string_view filter,
                        const QueryOptions& options, const Grouping& grouping,
                        GroupCursor::Result result) {
   auto spec = GroupingSpec::make(grouping);
   if (!spec.ok()) return JsonRange(spec.status());
   Engine& engine = moment.reads->engine();
-  auto run = start_grouping(std::move(moment), prefix, filter, options, *spec,
-                            result == GroupCursor::Result::kDistinctValues);
+  const bool distinct = result == GroupCursor::Result::kDistinctValues;
+  if (distinct) spec->each = 0;
+  auto run = spec->start(std::move(moment), prefix, filter, options, distinct);
   if (!run.ok()) return JsonRange(run.status());
   if ((*run)->plan().root->skips_values) {
     return JsonRange(std::make_unique<DistinctCursor>(std::move(run).value()));
@@ -104,15 +89,17 @@ Result<uint64_t> change_documents(TransactionState& transaction, std::string_vie
   return keys.size();
 }
 
-Status update_one(TransactionState& transaction, const std::string& key, const JsonUpdate& update) {
+// *text gets the new document.
+Status update_key(TransactionState& transaction, const std::string& key, const JsonUpdate& update,
+                  std::string* text) {
   const StoredKey stored(key);
-  std::string text;
   uint64_t expires_at_ms = 0;
-  ASHLAR_TRY(transaction.get(stored, &text, &expires_at_ms));
-  Result<JsonValue> document = update.routes().parse(text);
+  ASHLAR_TRY(transaction.get(stored, text, &expires_at_ms));
+  Result<JsonValue> document = update.routes().parse(*text);
   const Status status = document.ok() ? update.apply(&*document) : document.status();
   if (!status.ok()) return Status(status.code(), key + ": " + std::string(status.message()));
-  return transaction.set_until(stored, to_json(*document, KeptSpelling::kAll), expires_at_ms);
+  *text = to_json(*document, KeptSpelling::kAll);
+  return transaction.set_until(stored, *text, expires_at_ms);
 }
 
 Result<uint64_t> change_listed(TransactionState& transaction, Result<ListedChange> change) {
@@ -153,10 +140,7 @@ Result<uint64_t> count_documents(QueryMoment moment, std::string_view prefix,
   ASHLAR_TRY_ASSIGN(QuerySpec spec, keys_spec(prefix, filter, options));
   if (!spec.after) spec.sort.clear();
   ASHLAR_TRY_ASSIGN(auto run, QueryRun::start(std::move(spec), std::move(moment)));
-  for (uint64_t count = 0;; ++count) {
-    ASHLAR_TRY_ASSIGN(const bool found, run->next());
-    if (!found) return count;
-  }
+  return run->count();
 }
 
 JsonRange distinct_values(QueryMoment moment, std::string_view prefix, std::string_view field,
@@ -187,20 +171,24 @@ Result<Explanation> explain_query(QueryMoment moment, std::string_view prefix,
 
 Result<uint64_t> update_documents(TransactionState& transaction, std::string_view prefix,
                                   std::string_view filter, std::string_view update,
-                                  const QueryOptions& options) {
+                                  const QueryOptions& options, Document* last) {
   if (lists_keys(options.after))
     return change_listed(transaction, ListedChange::make(prefix, filter, update, options.after));
   ASHLAR_TRY_ASSIGN(const JsonUpdate changes, parse_update(update));
-  ASHLAR_TRY(check_upsert(prefix, options));
+  ASHLAR_TRY(check_upsert(prefix, filter, options));
   if (options.upserted_key != nullptr) options.upserted_key->clear();
-  const auto change = [&](const std::string& key) { return update_one(transaction, key, changes); };
+  const auto change = [&](const std::string& key) {
+    last->key = key;
+    return update_key(transaction, key, changes, &last->value);
+  };
   ASHLAR_TRY_ASSIGN(const uint64_t count,
                     change_documents(transaction, prefix, filter, options, change));
   if (count > 0 || !options.upsert) return count;
   ASHLAR_TRY_ASSIGN(UpsertedDocument document,
                     prepare_upsert(transaction, prefix, filter, changes, options));
   ASHLAR_TRY(transaction.set_until(StoredKey(document.key), document.json, 0));
-  if (options.upserted_key != nullptr) *options.upserted_key = std::move(document.key);
+  if (options.upserted_key != nullptr) *options.upserted_key = document.key;
+  *last = {std::move(document.key), std::move(document.json)};
   return 1;
 }
 

@@ -25,9 +25,10 @@ Result<Explanation> explain_query(QueryMoment moment, std::string_view prefix,
                                   std::string_view filter, const QueryOptions& options);
 
 // In a transaction: finds all of them first, then writes, so that no write meets the search.
+// *last gets the last document written.
 Result<uint64_t> update_documents(TransactionState& transaction, std::string_view prefix,
                                   std::string_view filter, std::string_view update,
-                                  const QueryOptions& options);
+                                  const QueryOptions& options, Document* last);
 Result<uint64_t> delete_documents(TransactionState& transaction, std::string_view prefix,
                                   std::string_view filter, const QueryOptions& options);
 

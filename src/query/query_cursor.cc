@@ -24,8 +24,9 @@ Status QueryCursor::load() {
   if (!found) return {};
   const Projection& projection = run_->spec().projection;
   const Row& row = run_->row();
-  if (projection.kind == Projection::Kind::kFields ||
-      projection.kind == Projection::Kind::kWithout) {
+  const bool projects =
+      projection.kind == Projection::Kind::kFields || projection.kind == Projection::Kind::kWithout;
+  if (projects && !project_by_copying(row.text, projection, &projected_)) {
     const Result<JsonValue> document = routes_.parse(row.text);
     if (!document.ok()) return about_document(row.key, document.status());
     projected_.clear();

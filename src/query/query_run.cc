@@ -59,11 +59,12 @@ QueryMoment QueryMoment::of(TransactionState& transaction) {
 
 Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec spec, QueryMoment moment,
                                                   bool is_timed) {
+  spec.may_change = moment.may_change;
   std::unique_ptr<QueryRun> run(new QueryRun(std::move(spec), std::move(moment)));
   ASHLAR_TRY_ASSIGN(run->plan_, plan_with_complete_indexes(run->spec_, run->moment_));
   ExpiringReads* const reads = run->moment_.expiring_reads;
   run->context_.emplace(RunContext{*run->moment_.reads, run->spec_, run->spec_.wanted_parts(),
-                                   run->plan_.order, is_timed, run->moment_.may_change, reads,
+                                   run->plan_.order, is_timed, reads,
                                    reads != nullptr ? reads->new_scan(run->spec_.limit) : 0});
   run->source_ = make_source(*run->plan_.root, *run->context_);
   return run;
@@ -81,6 +82,12 @@ Result<bool> QueryRun::next() {
   return true;
 }
 
+Result<uint64_t> QueryRun::count() {
+  ASHLAR_TRY_ASSIGN(const uint64_t rows, source_->skip(UINT64_MAX, *context_));
+  if (moment_.expiring_reads != nullptr) moment_.expiring_reads->set_whole(context_->scan, true);
+  return rows;
+}
+
 Result<JsonValue> QueryRun::read_stored(std::string_view key) {
   Row stored;
   stored.begin(key, {});
@@ -94,7 +101,8 @@ Result<JsonValue> QueryRun::read_stored(std::string_view key) {
 std::string QueryRun::resume_token() const {
   if (!has_row_) return {};
   ResumePoint point;
-  point.fingerprint = spec_.fingerprint();
+  if (fingerprint_ == 0) fingerprint_ = spec_.fingerprint();
+  point.fingerprint = fingerprint_;
   if (plan_.order == RowOrder::kByIndex) {
     point.plan = plan_.name;
     point.index = plan_.index;

@@ -44,6 +44,8 @@ class QueryRun {
 
   // Goes to the next row; false at the end.
   Result<bool> next();
+  // Instead of next(): the number of rows.
+  Result<uint64_t> count();
   // The row it is at; its document is parsed if nothing had to be sorted.
   Row& row() { return row_; }
   const Row& row() const { return row_; }
@@ -69,6 +71,7 @@ class QueryRun {
   Row row_;
   Row next_row_;
   bool has_row_ = false;
+  mutable uint64_t fingerprint_ = 0;  // of spec_, once it was needed
 };
 
 }  // namespace ashlar

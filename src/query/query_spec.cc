@@ -5,10 +5,12 @@
 
 #include "base/coding.h"
 #include "base/hash.h"
+#include "base/key_prefix.h"
 #include "base/limits.h"
 #include "base/try.h"
 #include "filter/filter_limits.h"
 #include "filter/path_text.h"
+#include "query/field_bounds.h"
 
 namespace ashlar {
 namespace {
@@ -55,6 +57,8 @@ Result<QuerySpec> QuerySpec::make(std::string_view prefix, std::string_view filt
   QuerySpec spec;
   spec.prefix = std::string(prefix);
   ASHLAR_TRY_ASSIGN(spec.filter, parse_limited_filter(filter));
+  if (has_operator(spec.filter.root(), FilterOperator::kKey))
+    spec.keys = key_bounds(spec.filter.root());
   if (options.sort.size() > kMaximumSortFields) {
     return Status::invalid_argument("a query sorts by at most " +
                                     std::to_string(kMaximumSortFields) + " fields");
@@ -63,8 +67,8 @@ Result<QuerySpec> QuerySpec::make(std::string_view prefix, std::string_view filt
     ASHLAR_TRY_ASSIGN(SingularPath path, parse_field(field.path));
     spec.sort.push_back({std::move(path), field.descending});
   }
-  ASHLAR_TRY(set_collation(options.collation, &spec));
-  spec.limit = options.limit;
+  ASHLAR_TRY(set_collation(locale_of_collation(options.collation), &spec));
+  spec.limit = spec.page_rows = options.limit;
   spec.skip = options.skip;
   ASHLAR_TRY_ASSIGN(spec.projection, make_projection(options));
   spec.forced_plan = options.plan;
@@ -76,6 +80,21 @@ Result<QuerySpec> QuerySpec::make(std::string_view prefix, std::string_view filt
     }
   }
   return spec;
+}
+
+std::pair<std::string, std::string> QuerySpec::key_range() const {
+  std::pair range(prefix, end_of_prefix(prefix));
+  if (!keys || keys->is_empty()) return range;
+  const auto key_at = [](const ValueCut& cut) {
+    return cut.value.as_text() + std::string(cut.behind ? 1 : 0, '\0');
+  };
+  auto& [from, to] = range;
+  if (const ValueCut& low = keys->intervals().front().low; low.value.is_string())
+    from = std::max(from, key_at(low));
+  if (const auto& high = keys->intervals().back().high; high && high->value.is_string())
+    to = to.empty() ? key_at(*high) : std::min(to, key_at(*high));
+  if (!to.empty()) from = std::min(from, to);
+  return range;
 }
 
 WantedParts QuerySpec::wanted_parts() const {

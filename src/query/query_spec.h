@@ -1,21 +1,24 @@
 // A query as the planner takes it: checked and compiled.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "ashlar/query.h"
 #include "document/json_parts.h"
 #include "document/json_path.h"
+#include "filter/collation.h"
 #include "filter/filter.h"
 #include "filter/path_text.h"
-#include "index/collation.h"
 #include "query/resume_token.h"
+#include "query/value_set.h"
 
 namespace ashlar {
 
@@ -34,22 +37,31 @@ struct Projection {
 struct QuerySpec {
   std::string prefix;  // of users' keys
   Filter filter;
+  std::optional<ValueSet> keys;  // those that the filter allows, if it has $key
   std::vector<SortPath> sort;
   // Of the strings in `sort`; empty and null: by bytes.
   std::string locale;
   std::shared_ptr<const Collation> collation;
   uint64_t limit = UINT64_MAX;
   uint64_t skip = 0;
+  uint64_t page_rows = UINT64_MAX;  // the user's limit, which a shard's `limit` is not
   Projection projection;
   // Paths that are read of each document besides, by grouping; with them nothing else is.
   std::vector<SingularPath> read_paths;
   bool reads_paths_only = false;
   // Of documents with the same values at these paths one is enough.
   bool distinct = false;
+  // Only the number of documents with each value or element at the one path is wanted.
+  bool counts_values = false;
+  bool may_change = false;  // QueryMoment::may_change
   std::optional<ResumePoint> after;
   std::string forced_plan;
   std::function<bool(uint64_t looked_at)> progress;
 
+  // skip + limit, or UINT64_MAX.
+  uint64_t wanted_rows() const { return skip + std::min(limit, UINT64_MAX - skip); }
+  // The keys [first, second) that prefix and filter allow; an empty end means none.
+  std::pair<std::string, std::string> key_range() const;
   // Of documents, while the query runs: for its filter, its order and grouping.
   WantedParts wanted_parts() const;
   // Of prefix, filter and sort: the part that a resume token belongs to.

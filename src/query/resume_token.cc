@@ -1,23 +1,42 @@
 #include "query/resume_token.h"
 
+#include <algorithm>
+#include <cctype>
+
 #include "base/checksum.h"
 #include "base/coding.h"
+#include "base/hash.h"
+#include "base/hex.h"
+#include "filter/collation.h"
 
 namespace ashlar {
 namespace {
 
 constexpr char kVersion = 2;
-constexpr std::string_view kDigits = "0123456789abcdef";
 
-bool from_hexadecimal(std::string_view text, std::string* bytes) {
-  if (text.size() % 2 != 0) return false;
-  for (std::size_t at = 0; at < text.size(); at += 2) {
-    const std::size_t high = kDigits.find(text[at]);
-    const std::size_t low = kDigits.find(text[at + 1]);
-    if (high == std::string_view::npos || low == std::string_view::npos) return false;
-    bytes->push_back(static_cast<char>(high << 4 | low));
+bool is_word_byte(char byte) {
+  return std::isalnum(static_cast<unsigned char>(byte)) != 0 || byte < 0 ||
+         std::string_view("_$.+-").find(byte) != std::string_view::npos;
+}
+
+// Leaves out strings that are not names, numbers, constants, commas and white space.
+void append_without_values(std::string_view filter, std::string* out) {
+  for (std::size_t at = 0, end = 0; at < filter.size(); at = end) {
+    const char first = filter[end++];
+    bool is_kept = first > ' ' && first != ',';
+    if (first == '"' || first == '\'') {
+      while (end < filter.size() && filter[end] != first) end += filter[end] == '\\' ? 2U : 1U;
+      end = std::min(end + 1, filter.size());
+      const std::size_t next = filter.find_first_not_of(" \t\r\n", end);
+      const bool is_in_path = at >= 2 && filter[at - 1] == '[' && is_word_byte(filter[at - 2]);
+      is_kept = is_in_path || (next != std::string_view::npos && filter[next] == ':');
+    } else if (is_word_byte(first)) {
+      while (end < filter.size() && is_word_byte(filter[end])) ++end;
+      const std::string_view word = filter.substr(at, end - at);
+      is_kept = first != '-' && (first < '0' || first > '9') && word != "true" && word != "false";
+    }
+    if (is_kept) out->append(filter.substr(at, end - at));
   }
-  return true;
 }
 
 }  // namespace
@@ -30,26 +49,28 @@ std::string ResumePoint::to_text() const {
   append_prefixed(&bytes, order);
   append_prefixed(&bytes, key);
   append_fixed<uint32_t>(&bytes, crc32c(bytes));
-  std::string text;
-  text.reserve(2 * bytes.size());
-  for (const char byte : bytes) {
-    text.push_back(kDigits[static_cast<unsigned char>(byte) >> 4]);
-    text.push_back(kDigits[static_cast<unsigned char>(byte) & 15]);
-  }
-  return text;
+  return to_hex(bytes);
 }
 
 Result<ResumePoint> ResumePoint::parse(std::string_view text) {
   const Status failure = Status::invalid_argument("no resume token");
-  std::string bytes;
-  if (!from_hexadecimal(text, &bytes) || bytes.size() < sizeof(uint32_t)) return failure;
-  const std::string_view body = std::string_view(bytes).substr(0, bytes.size() - sizeof(uint32_t));
-  if (crc32c(body) != load<uint32_t>(body.data() + body.size())) return failure;
-  ByteReader in(body);
+  const std::string bytes = from_hex(text).value_or("");
+  const auto has_checksum = [](std::string_view all) {
+    const std::size_t size = all.size() - sizeof(uint32_t);
+    return all.size() > sizeof(uint64_t) + sizeof(uint32_t) &&
+           crc32c(all.substr(0, size)) == load<uint32_t>(all.data() + size);
+  };
+  ResumePoint point;
+  std::string_view body = bytes;
+  if (body.size() > sizeof(uint64_t) && !has_checksum(body)) {
+    body.remove_suffix(sizeof(uint64_t));
+    point.shape = load<uint64_t>(body.data() + body.size());
+  }
+  if (!has_checksum(body)) return failure;
+  ByteReader in(body.substr(0, body.size() - sizeof(uint32_t)));
   if (in.fixed<uint8_t>() != kVersion) {
     return Status::invalid_argument("a resume token of another version");
   }
-  ResumePoint point;
   point.fingerprint = in.fixed<uint64_t>();
   point.index = in.fixed<uint64_t>();
   point.plan = in.prefixed();
@@ -57,6 +78,26 @@ Result<ResumePoint> ResumePoint::parse(std::string_view text) {
   point.key = in.prefixed();
   if (!in.ok() || in.left() != 0) return failure;
   return point;
+}
+
+uint64_t shape_of_query(std::string_view prefix, std::string_view filter,
+                        const QueryOptions& options) {
+  std::string text;
+  append_prefixed(&text, prefix);
+  for (const SortField& field : options.sort) {
+    append_prefixed(&text, field.path);
+    text.push_back(field.descending ? 'd' : 'a');
+  }
+  if (!options.collation.empty())
+    append_prefixed(&text, options.collation + Collation::ignoring_case().version());
+  append_without_values(filter, &text);
+  return hash_key(text);
+}
+
+std::string with_shape(std::string token, uint64_t shape) {
+  std::string bytes;
+  append_fixed<uint64_t>(&bytes, shape);
+  return token.empty() ? token : token.append(to_hex(bytes));
 }
 
 }  // namespace ashlar

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "ashlar/query.h"
 #include "ashlar/result.h"
 
 namespace ashlar {
@@ -13,6 +15,9 @@ namespace ashlar {
 //
 //   02 | fingerprint (8) | index (8) | plan, order, key (each with its length as a varint) |
 //   crc32c (4)
+//
+// The library's calls append eight bytes of shape_of_query(), and take them off again. Servers and
+// holders send none, because the clients of 0.4.0 would refuse them.
 //
 // Threads: as a plain value.
 struct ResumePoint {
@@ -23,6 +28,7 @@ struct ResumePoint {
   uint64_t index = 0;  // Index::order_number(), as there may be another by its name now
   std::string order;   // of the last document: an index's values, or a sort key; see Row::order
   std::string key;     // its key
+  std::optional<uint64_t> shape{};
 
   // Whether it is a place in the result of a sort step, which reads all documents first.
   bool follows_sort() const { return plan.empty() && !order.empty(); }
@@ -30,5 +36,11 @@ struct ResumePoint {
   //   kInvalidArgument  it is none.
   static Result<ResumePoint> parse(std::string_view text);
 };
+
+// A hash of the prefix, the order and the filter's text without its values. A token continues any
+// query that has the same.
+uint64_t shape_of_query(std::string_view prefix, std::string_view filter,
+                        const QueryOptions& options);
+std::string with_shape(std::string token, uint64_t shape);
 
 }  // namespace ashlar

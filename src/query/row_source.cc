@@ -23,15 +23,23 @@ class MeasuredSource : public RowSource {
 
   Result<bool> next(Row* row) override {
     if (is_leaf_) ASHLAR_TRY(context_.count_row());
-    Env& env = context_.moment.engine().env();
-    const uint64_t start = context_.is_timed ? env.monotonic_ns() : 0;
-    auto found = source_->next(row);
-    if (context_.is_timed) actual_.time_ns += env.monotonic_ns() - start;
-    if (found.ok() && *found) ++actual_.rows;
-    return found;
+    return measure([&] { return source_->next(row); });
+  }
+  Result<uint64_t> skip(uint64_t rows, const RunContext& context) override {
+    return measure([&] { return source_->skip(rows, context); });
   }
 
  private:
+  template <typename Step>
+  std::invoke_result_t<Step> measure(const Step& step) {
+    const auto now_ns = [this] { return context_.moment.engine().env().monotonic_ns(); };
+    const uint64_t start = context_.is_timed ? now_ns() : 0;
+    auto rows = step();
+    if (context_.is_timed) actual_.time_ns += now_ns() - start;
+    if (rows.ok()) actual_.rows += *rows;
+    return rows;
+  }
+
   const std::unique_ptr<RowSource> source_;
   PlanNode::Actual& actual_;
   const RunContext& context_;
@@ -40,13 +48,24 @@ class MeasuredSource : public RowSource {
 
 }  // namespace
 
+Result<uint64_t> RowSource::skip(uint64_t rows, const RunContext& context) {
+  Row row;
+  for (uint64_t passed = 0; passed < rows; ++passed) {
+    ASHLAR_TRY_ASSIGN(const bool found, next(&row));
+    if (!found) return passed;
+    context.note_row(row);
+  }
+  return rows;
+}
+
 void RunContext::note_row(const Row& row) const {
   if (expiring_reads != nullptr) expiring_reads->note_row(scan, StoredKey(row.key));
 }
 
-Status RunContext::count_row() const {
+Status RunContext::count_row(uint64_t rows) const {
+  looked_at += rows;
   const bool goes_on =
-      ++looked_at % kRowsBetweenCalls != 0 || !spec.progress || spec.progress(looked_at);
+      looked_at % kRowsBetweenCalls >= rows || !spec.progress || spec.progress(looked_at);
   return goes_on ? Status() : Status::aborted("the query was ended by its caller");
 }
 
@@ -56,6 +75,8 @@ std::unique_ptr<RowSource> make_step(PlanNode& node, const RunContext& context) 
   switch (node.kind) {
     case PlanNode::Kind::kScan:
       return make_scan(node, context);
+    case PlanNode::Kind::kKeyList:
+      return make_key_list(context);
     case PlanNode::Kind::kIndexScan:
       return make_index_scan(node, context);
     case PlanNode::Kind::kByKey:

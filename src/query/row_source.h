@@ -26,6 +26,7 @@ struct Row {
   enum class Parsed : unsigned char { kNothing, kWantedParts };
   Parsed parsed = Parsed::kNothing;
   JsonValue document;  // that much of it
+  uint64_t count = 1;  // of the documents that it stands for; see PlanNode::counts_values
 
   // Makes it the row of a document that has not been read.
   void begin(std::string_view new_key, std::string_view new_order);
@@ -35,12 +36,17 @@ struct Row {
   Result<bool> parse_parts(const WantedParts& wanted);
 };
 
+struct RunContext;
+
 // Threads: one at a time.
 class RowSource {
  public:
   virtual ~RowSource() = default;
   // False at the end. `*row` may be anything before.
   virtual Result<bool> next(Row* row) = 0;
+  // Passes up to so many rows of the result, and returns how many there were. Steps override it
+  // where that needs no document.
+  virtual Result<uint64_t> skip(uint64_t rows, const RunContext& context);
 };
 
 // What all steps of a run share.
@@ -52,13 +58,12 @@ struct RunContext {
   WantedParts wanted{};               // what steps read of documents: for filter, sort and grouping
   RowOrder order = RowOrder::kByKey;  // Plan::order
   bool is_timed = false;
-  bool may_change = false;                  // QueryMoment::may_change
   ExpiringReads* expiring_reads = nullptr;  // QueryMoment::expiring_reads
   uint64_t scan = 0;                        // its number there
   mutable uint64_t looked_at = 0;           // documents and entries that scans have met
 
   // To be called for each of them: tells the caller now and then. kAborted if he has enough.
-  Status count_row() const;
+  Status count_row(uint64_t rows = 1) const;
   // [TXN-6] For each row of the result, and each one that is skipped.
   void note_row(const Row& row) const;
 };
@@ -70,7 +75,10 @@ std::unique_ptr<RowSource> make_source(PlanNode& node, const RunContext& context
 // --- One file each -----------------------------------------------------------------------------
 std::unique_ptr<RowSource> make_scan(PlanNode& node, const RunContext& context);
 std::unique_ptr<RowSource> make_index_scan(PlanNode& node, const RunContext& context);
-std::unique_ptr<RowSource> make_merged_index_scan(PlanNode& node, const RunContext& context);
+// Some of the node's bounds, one after the other.
+std::unique_ptr<RowSource> make_bounded_scan(PlanNode& node, const RunContext& context,
+                                             const std::vector<IndexBounds>& bounds);
+std::unique_ptr<RowSource> make_key_list(const RunContext& context);
 std::unique_ptr<RowSource> make_by_key(PlanNode& node, const RunContext& context);
 std::unique_ptr<RowSource> make_intersection(PlanNode& node, const RunContext& context);
 std::unique_ptr<RowSource> make_union(PlanNode& node, const RunContext& context);

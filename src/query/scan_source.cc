@@ -1,5 +1,4 @@
 // All documents with a prefix, in the order of their keys.
-#include "base/key_prefix.h"
 #include "base/try.h"
 #include "query/row_source.h"
 
@@ -10,10 +9,11 @@ class ScanSource : public RowSource {
  public:
   ScanSource(PlanNode& node, const RunContext& context) : actual_(node.actual) {
     const QuerySpec& spec = context.spec;
-    CursorBounds bounds{spec.prefix, end_of_prefix(spec.prefix)};
+    auto [from, to] = spec.key_range();
+    CursorBounds bounds{std::move(from), std::move(to)};
     bounds.user_keys = true;
     // A client can forge a token, so its key may be outside the prefix.
-    if (context.order == RowOrder::kByKey && spec.after && spec.after->key >= spec.prefix) {
+    if (context.order == RowOrder::kByKey && spec.after && spec.after->key >= bounds.from) {
       bounds.from = spec.after->key + '\0';
     }
     cursor_ = context.moment.new_cursor(std::move(bounds));

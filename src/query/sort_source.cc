@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "document/json_order.h"
 #include "query/external_sorter.h"
 #include "query/row_source.h"
 #include "query/sort_key.h"
@@ -15,8 +16,9 @@ class SortSource : public RowSource {
       : spec_(context.spec),
         actual_(node.actual),
         wanted_(context.wanted),
+        presorted_fields_(node.order.sort_fields),
         child_(make_source(*node.children.front(), context)),
-        sorter_(context.moment.engine(), {.keep = wanted(context.spec)}) {}
+        sorter_(context.moment.engine(), {.keep = context.spec.wanted_rows()}) {}
 
   Result<bool> next(Row* row) override {
     if (!is_sorted_) {
@@ -34,22 +36,32 @@ class SortSource : public RowSource {
   }
 
  private:
-  static uint64_t wanted(const QuerySpec& spec) {
-    return spec.limit > UINT64_MAX - spec.skip ? UINT64_MAX : spec.limit + spec.skip;
+  // The part of a sort key by which the rows arrive in order already.
+  Result<std::string> presorted_part(std::string_view order) const {
+    std::string_view rest = order;
+    for (std::size_t field = 0; field < presorted_fields_; ++field) {
+      ASHLAR_TRY(pass_order_key(&rest, spec_.sort[field].descending));
+    }
+    return std::string(order.substr(0, order.size() - rest.size()));
   }
 
   Status sort() {
     Row row;
-    for (;;) {
+    std::string last_ties;  // once there are enough rows, only these can displace one
+    for (uint64_t taken = 0;;) {
       ASHLAR_TRY_ASSIGN(const bool found, child_->next(&row));
       if (!found) break;
       ASHLAR_TRY_ASSIGN(const bool is_document, row.parse_parts(wanted_));
       if (!is_document) continue;
       row.order.clear();
       append_sort_key(spec_, row.document, &row.order);
+      if (!row.order.starts_with(last_ties)) break;
+      if (spec_.after && !is_behind(row)) continue;
+      if (++taken == spec_.wanted_rows()) {
+        ASHLAR_TRY_ASSIGN(last_ties, presorted_part(row.order));
+      }
       if (!sorter_.may_be_kept(row.order, row.key)) continue;
       SortRecord record{std::move(row.order), std::move(row.key), {}};
-      if (spec_.after && !is_behind(record)) continue;
       if (spec_.projection.kind != Projection::Kind::kNothing) record.payload = std::move(row.text);
       ASHLAR_TRY(sorter_.add(std::move(record)));
     }
@@ -59,14 +71,15 @@ class SortSource : public RowSource {
     return {};
   }
 
-  bool is_behind(const SortRecord& record) const {
-    const int order = record.order.compare(spec_.after->order);
-    return order > 0 || (order == 0 && record.key > spec_.after->key);
+  bool is_behind(const Row& row) const {
+    const int order = row.order.compare(spec_.after->order);
+    return order > 0 || (order == 0 && row.key > spec_.after->key);
   }
 
   const QuerySpec& spec_;
   PlanNode::Actual& actual_;
   const WantedParts& wanted_;
+  const std::size_t presorted_fields_;
   const std::unique_ptr<RowSource> child_;
   ExternalSorter sorter_;
   bool is_sorted_ = false;

@@ -15,7 +15,7 @@ inline bool may_be_spelled_otherwise(const JsonValue& value) {
 
 // Replaces *value by the equal value at `path` of the document, if there is one.
 inline void take_spelling(const JsonValue& document, const SingularPath& path, JsonValue* value) {
-  visit_path_values(document, path, [&](const JsonValue* stored) {
+  visit_indexed_values(document, path, [&](const JsonValue* stored) {
     if (stored == nullptr || compare_json(*stored, *value) != 0) return false;
     *value = *stored;
     return true;

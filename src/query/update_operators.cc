@@ -127,6 +127,7 @@ Result<ElementTest> read_pull_condition(const JsonValue& condition) {
   ASHLAR_TRY_ASSIGN(
       const FilterNodePtr filter,
       read_json_filter(is_of_value ? JsonValue::object({{"$", condition}}) : condition));
+  ASHLAR_TRY(refuse_key_condition(*filter, "$pull"));
   const FilterSize size = filter_size(*filter);
   const auto is_match = [filter, is_of_value](const JsonValue& element) {
     return (is_of_value || element.is_object()) && matches(*filter, element);

@@ -29,7 +29,8 @@ struct Equality {
 void collect_equalities(const FilterNode& filter, std::vector<Equality>* equalities) {
   if (filter.op == FilterOperator::kAnd) {
     for (const FilterNodePtr& child : filter.children) collect_equalities(*child, equalities);
-  } else if (filter.op == FilterOperator::kEqual) {
+  } else if (filter.op == FilterOperator::kEqual ||
+             filter.op == FilterOperator::kEqualIgnoringCase) {
     equalities->push_back({&filter.path, &filter.operand});
   } else if (filter.op == FilterOperator::kAll ||
              (filter.op == FilterOperator::kIn && filter.sorted.size() == 1)) {
@@ -68,17 +69,9 @@ Result<JsonValue> document_of_filter(std::string_view filter_text) {
   return document;
 }
 
-// The time in seconds comes first, so that later keys tend to sort later.
-std::string generate_id(Env& env) {
-  std::array<char, 25> text{};
-  const auto seconds = static_cast<uint32_t>(env.wall_clock_us() / 1'000'000);
-  (void)std::snprintf(text.data(), text.size(), "%08" PRIx32 "%016" PRIx64, seconds, env.random());
-  return text.data();
-}
-
 Result<std::string> id_of_document(const JsonValue& document, Env& env) {
   const JsonValue* const id = document.find("_id");
-  if (id == nullptr) return generate_id(env);
+  if (id == nullptr) return format_id(env.wall_clock_us(), env.random());
   if (id->is_string()) return id->as_text();
   if (id->is_number()) return to_json(*id);
   return Status::invalid_argument(
@@ -87,8 +80,20 @@ Result<std::string> id_of_document(const JsonValue& document, Env& env) {
 
 }  // namespace
 
-Status check_upsert(std::string_view prefix, const QueryOptions& options) {
+std::string format_id(uint64_t time_us, uint64_t random) {
+  constexpr uint64_t kUsPerSecond = 1'000'000;
+  constexpr int kRandomBits = 44;
+  std::array<char, 25> text{};
+  (void)std::snprintf(text.data(), text.size(), "%08" PRIx32 "%016" PRIx64,
+                      static_cast<uint32_t>(time_us / kUsPerSecond),
+                      time_us % kUsPerSecond << kRandomBits | random >> (64 - kRandomBits));
+  return text.data();
+}
+
+Status check_upsert(std::string_view prefix, std::string_view filter, const QueryOptions& options) {
   if (!options.upsert) return {};
+  ASHLAR_TRY_ASSIGN(const Filter parsed, parse_limited_filter(filter));
+  ASHLAR_TRY(refuse_key_condition(parsed.root(), "an upsert; give the key as upsert_key"));
   if (options.skip != 0 || options.limit == 0 || !options.after.empty()) {
     return Status::invalid_argument("an upsert takes no skip, resume token or limit of 0");
   }

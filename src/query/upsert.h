@@ -13,7 +13,10 @@ namespace ashlar {
 
 // To be called before the search, so that wrong options fail whether or not something matches.
 //   kInvalidArgument  an upsert's options can hide a match, or its key lacks the prefix.
-Status check_upsert(std::string_view prefix, const QueryOptions& options);
+Status check_upsert(std::string_view prefix, std::string_view filter, const QueryOptions& options);
+
+// 24 hexadecimal digits: eight of the seconds since 1970, five of the microseconds, then random.
+std::string format_id(uint64_t time_us, uint64_t random);
 
 struct UpsertedDocument {
   std::string key;

@@ -51,6 +51,7 @@ Result<Answer> run_write(Link& link, const Call& call) {
     case Method::kExpire:
       return answer_of(expire_key(link, call));
     case Method::kUpdateWhere:
+    case Method::kUpdateOne:
       return answer_of(update_where(link, call));
     case Method::kDeleteWhere:
       return answer_of(delete_where(link, call));

@@ -12,6 +12,9 @@ namespace ashlar::remote {
 
 Result<Answer> run_on(Link& link, const Call& call);
 rpc::Scan scan_with(PageFetcher fetcher, const Call& call, const Paging& paging);
+// A range or find that fits one page, in one round trip. Null if it needs scan_with(), which also
+// reports most errors.
+rpc::Scan scan_at_once(Link& link, const Call& call);
 
 // In key_calls.cc.
 Result<std::string> get_value(Link& link, const Call& call);

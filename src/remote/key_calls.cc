@@ -200,10 +200,11 @@ Result<bool> compare_and_set(Link& link, const Call& call) {
 Status update_document(Link& link, const Call& call) {
   ASHLAR_TRY(check_ttl(call.write.ttl));
   ASHLAR_TRY_ASSIGN(const JsonUpdate changes, parse_changes(*call.update));
-  return change_value(link, call.key, {}, [&](const Value& value) -> Result<std::string> {
-    if (!value && !call.update->is_upsert()) return Status::no_such_key();
-    return changed_text(call.key, value.value_or("{}"), changes, !value);
-  });
+  return change_value(link, call.key, call.write.ttl,
+                      [&](const Value& value) -> Result<std::string> {
+                        if (!value && !call.update->is_upsert()) return Status::no_such_key();
+                        return changed_text(call.key, value.value_or("{}"), changes, !value);
+                      });
 }
 
 Status persist_key(Link& link, const Call& call) {

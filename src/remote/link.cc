@@ -263,11 +263,29 @@ Result<Reply> Link::call(Request request, Scope scope) {
   return std::move(replies.front());
 }
 
-Result<Reply> Link::query(Request request, const QueryProgress& progress) {
+Result<std::vector<Reply>> Link::run_queries(std::vector<Request> requests,
+                                             const QueryProgress& progress) {
   const auto forget = [](Link* link) { link->progress_ = nullptr; };
   const std::unique_ptr<Link, decltype(forget)> watched(this);
   if (progress && !settings_.is_for_cli) progress_ = &progress;
-  return call(std::move(request));
+  return pipeline(std::move(requests));
+}
+
+Result<Reply> Link::query(Request request, const QueryProgress& progress) {
+  ASHLAR_TRY_ASSIGN(std::vector<Reply> replies, run_queries({std::move(request)}, progress));
+  return std::move(replies.front());
+}
+
+Result<Reply> Link::query_at_snapshot(Request request, const QueryProgress& progress) {
+  const bool has_tag =
+      request.words[0] != "ASH.RANGE" &&
+      redis::hash_slot(request.words[1] + 'a') == redis::hash_slot(request.words[1] + 'b');
+  if (!is_gateway_ || has_tag) return query(std::move(request), progress);
+  ASHLAR_TRY_ASSIGN(std::vector<Reply> replies,
+                    run_queries({long_read({"ASH.BEGIN", "SNAPSHOT", "READONLY", "NOFEED"}),
+                                 std::move(request), long_read({"ASH.ROLLBACK"})},
+                                progress));
+  return std::move(replies[1]);
 }
 
 Status Link::in_database(int database, const std::function<Status()>& use) {

@@ -66,6 +66,11 @@ class Link {
   Status status_of(const Reply& reply) const;
   // As call(), for a read. While it waits, `progress` can end it with kAborted.
   Result<Reply> query(Request request, const QueryProgress& progress);
+  // The same outside a transaction. A gateway reads all shards at one cut, in the same round trip.
+  Result<Reply> query_at_snapshot(Request request, const QueryProgress& progress);
+  // Whether ASH.FIND takes TOKENS, which a server of release 0.4.0 does not.
+  bool has_row_tokens() const { return has_row_tokens_; }
+  void forgo_row_tokens() { has_row_tokens_ = false; }
 
   // Runs `use` with all requests going to another database.
   Status in_database(int database, const std::function<Status()>& use);
@@ -114,6 +119,8 @@ class Link {
   bool request_turn(std::chrono::milliseconds time);
   void end_turn();
   Status control(Words words);
+  Result<std::vector<Reply>> run_queries(std::vector<Request> requests,
+                                         const QueryProgress& progress);
 
   const Settings settings_;
   client::ConnectionOptions options_;
@@ -125,6 +132,7 @@ class Link {
   bool is_gateway_ = false;
   bool may_leave_ = false;  // see client::ConnectionOptions
   bool may_use_multi_ = false;
+  bool has_row_tokens_ = true;
   const QueryProgress* progress_ = nullptr;  // during query()
 };
 

@@ -36,7 +36,8 @@ void PagedCursor::next() {
     entry_ = {};
     if (query_.rows != PagedQuery::Rows::kValues) entry_.key = page_.elements[at_++];
     if (query_.rows != PagedQuery::Rows::kKeys) entry_.value = page_.elements[at_++];
-    if (rows_to_drop_ == 0) return;
+    has_shown_row_ = rows_to_drop_ == 0;
+    if (has_shown_row_) return;
   }
 }
 
@@ -156,6 +157,7 @@ std::string PagedCursor::any_token() const {
 }
 
 std::string PagedCursor::resume_token() const {
+  if (!has_shown_row_) return {};
   if (at_ == page_.elements.size() && (at_ == 0 || !page_.end_token.empty()))
     return page_.end_token;
   // Only a full page has a token, so the rows up to this one are asked for again.

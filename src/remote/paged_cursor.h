@@ -84,6 +84,7 @@ class PagedCursor final : public DocumentCursor {
   uint64_t page_rows_ = 0;  // of the next page
   std::string next_token_;
   bool is_last_page_ = false;
+  bool has_shown_row_ = false;
   bool is_listed_ = false;  // in Paging::stopped
   Status failure_;          // becomes the status after the fetched rows
   PageQueue fetched_;

@@ -17,6 +17,10 @@ namespace {
 
 using Rows = PagedQuery::Rows;
 
+constexpr uint64_t kMaximumRowsAtOnce = 1000;
+// A scan without such a limit tries this one first.
+constexpr uint64_t kRowsOfShortScan = 100;
+
 // ASH.PREFIX asks only one shard if the prefix has a hash tag.
 PagedQuery range_query(const Call& call, std::string_view to, Rows rows) {
   PagedQuery query{
@@ -44,7 +48,8 @@ Result<Words> query_words(std::string_view command, const Call& call) {
     return Status::unsupported("on a server, only find and explain take a resume token");
   }
   Words words = {std::string(command), std::string(call.key), std::string(call.value)};
-  if (call.method == Method::kDistinct || call.method == Method::kUpdateWhere) {
+  if (call.method == Method::kDistinct || call.method == Method::kUpdateWhere ||
+      call.method == Method::kUpdateOne) {
     words.emplace_back(call.operand);
   }
   add_clause("PLAN", call.query->plan, &words);
@@ -55,7 +60,7 @@ void add_order(const QueryOptions& options, Words* words) {
   for (const SortField& field : options.sort) {
     words->insert(words->end(), {"SORTBY", field.path, field.descending ? "DESC" : "ASC"});
   }
-  add_clause("COLLATION", options.collation, words);
+  add_clause("COLLATION", locale_of_collation(options.collation), words);
 }
 
 void add_projection(const QueryOptions& options, Words* words) {
@@ -168,7 +173,70 @@ Result<uint64_t> change_listed_keys(Link& link, Result<ListedChange> change) {
   return change->matches();
 }
 
+// The rows of one reply: a key, then a value unless there are only keys, then a token if asked for.
+class WholePage final : public DocumentCursor {
+ public:
+  WholePage(std::vector<Reply> elements, bool has_values, bool has_tokens)
+      : elements_(std::move(elements)), has_values_(has_values), has_tokens_(has_tokens) {
+    next();
+  }
+
+  std::size_t width() const { return 1U + (has_values_ ? 1U : 0U) + (has_tokens_ ? 1U : 0U); }
+  std::size_t rows() const { return elements_.size() / width(); }
+  void next() override {
+    valid_ = end_ + width() <= elements_.size();
+    if (!valid_) return;
+    entry_ = {elements_[end_].text, has_values_ ? elements_[end_ + 1].text : std::string_view()};
+    end_ += width();
+  }
+  const Status& status() const override { return status_; }
+  std::string resume_token() const override {
+    return has_tokens_ && end_ > 0 ? elements_[end_ - 1].text : "";
+  }
+
+ private:
+  const std::vector<Reply> elements_;
+  const bool has_values_;
+  const bool has_tokens_;
+  std::size_t end_ = 0;
+  const Status status_;
+};
+
 }  // namespace
+
+rpc::Scan scan_at_once(Link& link, const Call& call) {
+  const bool finds = call.method == Method::kFind;
+  const uint64_t limit = finds ? call.query->limit : call.limit;
+  const bool is_limited = limit <= kMaximumRowsAtOnce;
+  // A sort that has more rows would be done twice. The server ignores SKIP after a token.
+  if (limit == 0 || (call.query != nullptr && !finds) ||
+      (finds && (!link.has_row_tokens() || (!is_limited && !call.query->sort.empty()) ||
+                 (call.query->skip != 0 && !call.query->after.empty()))))
+    return {nullptr};
+  const bool has_values = finds ? !call.query->keys_only : call.method == Method::kRange;
+  Words words;
+  if (finds) {
+    ASHLAR_TRY_ASSIGN(words, query_words("ASH.FIND", call));
+    add_order(*call.query, &words);
+    add_projection(*call.query, &words);
+    add_window({.skip = call.query->skip}, &words);
+    add_clause("AFTER", call.query->after, &words);
+    words.emplace_back("TOKENS");
+  } else {
+    words = has_values ? range_query(call, call.value, Rows::kEntries).words
+                       : range_query(call, end_of_prefix(call.key), Rows::kKeys).words;
+  }
+  add_clause("LIMIT", std::to_string(is_limited ? limit : kRowsOfShortScan), &words);
+  Result<Reply> reply =
+      link.query_at_snapshot(long_read(std::move(words)), finds ? call.query->progress : nullptr);
+  if (reply.status().is(StatusCode::kAborted) || reply.status().is(StatusCode::kIoError))
+    return reply.status();
+  if (reply.status().message().find("'TOKENS'") != std::string_view::npos) link.forgo_row_tokens();
+  if (!reply.ok() || reply->items.size() != 2) return {nullptr};
+  auto page = std::make_unique<WholePage>(std::move(reply->items[1].items), has_values, finds);
+  const bool is_whole = reply->items[0].text.empty() || page->rows() == limit;
+  return {is_whole ? std::move(page) : nullptr};
+}
 
 rpc::Scan scan_with(PageFetcher fetcher, const Call& call, const Paging& paging) {
   if (call.method == Method::kFind) {
@@ -220,7 +288,12 @@ Result<rpc::Updated> update_where(Link& link, const Call& call) {
   add_window(options, &words);
   if (options.upsert) words.emplace_back("UPSERT");
   add_clause("KEY", options.upsert_key, &words);
+  if (call.method == Method::kUpdateOne) words.emplace_back("RETURNING");
   ASHLAR_TRY_ASSIGN(const Reply reply, link.call(long_write(std::move(words))));
+  if (call.method == Method::kUpdateOne) {
+    if (reply.items.size() != 2) return rpc::Updated();
+    return rpc::updated_one({reply.items[0].text, reply.items[1].text});
+  }
   if (!options.upsert) return rpc::Updated{static_cast<uint64_t>(reply.number)};
   if (reply.items.size() != 2) return unexpected_reply();
   return rpc::Updated{static_cast<uint64_t>(reply.items[0].number), reply.items[1].text};

@@ -159,6 +159,10 @@ rpc::Scan Server::scan(const Call& call) {
 }
 
 rpc::Scan Server::scan_on(std::shared_ptr<Link> link, const Call& call) {
+  if (link->takes_snapshots()) {
+    rpc::Scan page = scan_at_once(*link, call);
+    if (!page.ok() || *page != nullptr) return page;
+  }
   // A prefix with a hash tag needs only its shard.
   if (link->takes_snapshots() && link->is_gateway() &&
       call.key.find('}') != std::string_view::npos) {

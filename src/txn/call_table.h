@@ -65,6 +65,8 @@ enum class Method : unsigned char {
   kRelease,
   // Only on a database.
   kApproximateSize,  // from `key` to `value` -> uint64_t
+  // A write.
+  kUpdateOne,  // as kUpdateWhere, with a limit of 1 -> Updated, as updated_one() makes it
   kCount,
 };
 
@@ -74,7 +76,13 @@ struct CallProperties {
   bool is_write = false;            // it changes keys, and a guest's has a receipt
   bool changes_indexes = false;     // it commits, but has no receipt
   bool needs_write_access = false;  // a read-only handle refuses it
+  bool is_query = false;            // it needs Call::query
 };
+
+constexpr CallProperties with_query(CallProperties properties) {
+  properties.is_query = true;
+  return properties;
+}
 
 inline constexpr CallProperties kReadCall{.joins_transaction = true};
 inline constexpr CallProperties kScanCall{.joins_transaction = true, .is_scan = true};
@@ -99,13 +107,13 @@ inline constexpr auto kCallTable = std::to_array<CallRow>({
     {4, Method::kTtl, kReadCall},
     {5, Method::kExpiresAt, kReadCall},
     {6, Method::kCountRange, kReadCall},
-    {7, Method::kCountWhere, kReadCall},
-    {8, Method::kExplain, kReadCall},
+    {7, Method::kCountWhere, with_query(kReadCall)},
+    {8, Method::kExplain, with_query(kReadCall)},
     {9, Method::kRange, kScanCall},
     {10, Method::kKeys, kScanCall},
-    {11, Method::kFind, kScanCall},
-    {12, Method::kDistinct, kScanCall},
-    {13, Method::kGroup, kScanCall},
+    {11, Method::kFind, with_query(kScanCall)},
+    {12, Method::kDistinct, with_query(kScanCall)},
+    {13, Method::kGroup, with_query(kScanCall)},
     {14, Method::kSet, kWriteCall},
     {15, Method::kDelete, kWriteCall},
     {16, Method::kWrite, kWriteCall},
@@ -114,8 +122,8 @@ inline constexpr auto kCallTable = std::to_array<CallRow>({
     {19, Method::kUpdate, kWriteCall},
     {20, Method::kPersist, kWriteCall},
     {21, Method::kExpire, kWriteCall},
-    {22, Method::kUpdateWhere, kWriteCall},
-    {23, Method::kDeleteWhere, kWriteCall},
+    {22, Method::kUpdateWhere, with_query(kWriteCall)},
+    {23, Method::kDeleteWhere, with_query(kWriteCall)},
     {24, Method::kSavepoint, kOtherCall},
     {25, Method::kRollbackTo, kOtherCall},
     {26, Method::kCommit, kOtherCall},
@@ -142,6 +150,7 @@ inline constexpr auto kCallTable = std::to_array<CallRow>({
     {47, Method::kNextPage, kOtherCall},
     {48, Method::kRelease, kOtherCall},
     {49, Method::kApproximateSize, kOtherCall},
+    {50, Method::kUpdateOne, with_query(kWriteCall)},
 });
 
 static_assert(kCallTable.size() == static_cast<std::size_t>(Method::kCount),

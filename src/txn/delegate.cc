@@ -1,5 +1,8 @@
 #include "txn/delegate.h"
 
+#include "base/coding.h"
+#include "txn/transaction_state.h"
+
 namespace ashlar::rpc {
 namespace {
 
@@ -32,6 +35,17 @@ Transaction delegating_transaction(std::shared_ptr<TransactionDelegate> delegate
 TransactionDelegate* delegate_of(const std::shared_ptr<TransactionState>& state) {
   const auto* const owner = std::get_deleter<DelegateOwner>(state);
   return owner != nullptr ? owner->delegate.get() : nullptr;
+}
+
+TransactionUsage& usage_of(const std::shared_ptr<TransactionState>& state) {
+  return state != nullptr ? state->usage() : delegate_of(state)->usage;
+}
+
+Updated updated_one(const Document& document) {
+  Updated updated{1};
+  append_prefixed(&updated.upserted_key, document.key);
+  updated.upserted_key += document.value;
+  return updated;
 }
 
 int64_t milliseconds_of(std::chrono::system_clock::time_point time) {

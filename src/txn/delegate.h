@@ -13,6 +13,7 @@
 #include "ashlar/database.h"
 #include "base/try.h"
 #include "txn/call_table.h"
+#include "txn/usage.h"
 
 namespace ashlar::rpc {
 
@@ -54,6 +55,9 @@ struct Updated {
   uint64_t documents = 0;
   std::string upserted_key{};
 };
+// The answer of kUpdateOne. Its `upserted_key` holds the key, after its length, and the document,
+// so that a receipt has them in a form that older releases can read and pass on.
+Updated updated_one(const Document& document);
 
 struct Commits {
   std::vector<ChangeSet> commits{};
@@ -126,6 +130,8 @@ class Delegate {
 class TransactionDelegate : public Delegate {
  public:
   virtual bool is_open() const = 0;
+
+  TransactionUsage usage;
 };
 
 // The state of a Transaction that has a delegate is a null pointer whose deleter owns the delegate.
@@ -133,6 +139,7 @@ class TransactionDelegate : public Delegate {
 Transaction delegating_transaction(std::shared_ptr<TransactionDelegate> delegate);
 // Null for the state of any other transaction.
 [[gnu::cold]] TransactionDelegate* delegate_of(const std::shared_ptr<TransactionState>& state);
+TransactionUsage& usage_of(const std::shared_ptr<TransactionState>& state);
 
 int64_t milliseconds_of(std::chrono::system_clock::time_point time);
 

@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "txn/batch_replay.h"
 #include "txn/delegate.h"
+#include "txn/range_cursor.h"
 #include "txn/transaction_state.h"
 
 namespace ashlar {
@@ -66,6 +67,40 @@ std::unique_ptr<Cursor> open_range(const std::shared_ptr<TransactionState>& stat
   return std::make_unique<RecordingCursor>(state, std::move(bounds));
 }
 
+// Tells its transaction where it is, for TransactionUsage::note_set().
+template <typename Range>
+class LoopCursor final : public ReportingCursor<Range> {
+ public:
+  LoopCursor(Range range, std::shared_ptr<TransactionState> state, std::string_view end)
+      : ReportingCursor<Range>(std::move(range), *rpc::usage_of(state).sink),
+        state_(std::move(state)),
+        loop_{&this->entry().key, std::string(end)} {
+    rpc::usage_of(state_).loops.push_back(&loop_);
+  }
+  ~LoopCursor() override { std::erase(rpc::usage_of(state_).loops, &loop_); }
+
+ private:
+  const std::shared_ptr<TransactionState> state_;
+  OpenLoop loop_;
+};
+
+template <typename Range>
+Range watched(Range range, const std::shared_ptr<TransactionState>& state, std::string_view end,
+              bool may_not_end) {
+  const TransactionUsage& usage = rpc::usage_of(state);
+  if (usage.sink == nullptr) return range;
+  if (usage.may_write && may_not_end)
+    return Range(std::make_unique<LoopCursor<Range>>(std::move(range), state, end));
+  if (state != nullptr && range.status().ok()) return range;
+  return Range(std::make_unique<ReportingCursor<Range>>(std::move(range), *usage.sink));
+}
+
+void check_prefix(const std::shared_ptr<TransactionState>& state, std::string_view prefix) {
+  std::optional<Warning> warning = check_wildcard(prefix);
+  UsageSink* const sink = warning ? rpc::usage_of(state).sink : nullptr;
+  if (sink != nullptr) sink->warn(*std::move(warning));
+}
+
 }  // namespace
 
 Transaction::Transaction(std::shared_ptr<TransactionState> state) : state_(std::move(state)) {}
@@ -84,6 +119,7 @@ Transaction::~Transaction() {
 
 Status Transaction::set(std::string_view key, std::string_view value,
                         std::chrono::milliseconds ttl) {
+  rpc::usage_of(state_).note_write(key, true);
   if (state_ == nullptr) {
     return rpc::delegate_of(state_)->perform(
         {.method = Method::kSet, .key = key, .value = value, .write = {.ttl = ttl}});
@@ -107,6 +143,8 @@ Result<std::string> Transaction::get(std::string_view key) {
 }
 
 Status Transaction::del(std::string_view key) {
+  check_prefix(state_, key);
+  rpc::usage_of(state_).note_write(key);
   if (state_ == nullptr) {
     return rpc::delegate_of(state_)->perform({.method = Method::kDelete, .key = key});
   }
@@ -143,6 +181,12 @@ Result<bool> Transaction::exists(std::string_view key) {
 }
 
 Status Transaction::write(const Batch& batch, std::chrono::milliseconds ttl) {
+  if (TransactionUsage& usage = rpc::usage_of(state_); usage.sink != nullptr) {
+    batch.for_each_write([&](const Batch::Write& each) {
+      usage.note_write(each.key, each.operation == Batch::Operation::kSet);
+      if (each.operation == Batch::Operation::kDelete) check_prefix(state_, each.key);
+    });
+  }
   if (state_ == nullptr) {
     return rpc::delegate_of(state_)->perform(
         {.method = Method::kWrite, .batch = &batch, .write = {.ttl = ttl}});
@@ -169,27 +213,33 @@ Status Transaction::del_range(std::string_view from, std::string_view to) {
 
 EntryRange Transaction::range(std::string_view from, std::string_view to, bool reverse,
                               uint64_t limit) {
-  if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->open<EntryRange>(
-        {.method = Method::kRange, .key = from, .value = to, .reverse = reverse, .limit = limit});
-  }
-  return EntryRange(open_range(state_, {std::string(from), std::string(to), reverse, limit, true}));
+  const rpc::Call call{
+      .method = Method::kRange, .key = from, .value = to, .reverse = reverse, .limit = limit};
+  return watched(state_ == nullptr
+                     ? rpc::delegate_of(state_)->open<EntryRange>(call)
+                     : EntryRange(open_range(
+                           state_, {std::string(from), std::string(to), reverse, limit, true})),
+                 state_, to, !reverse && limit == UINT64_MAX);
 }
 
 EntryRange Transaction::prefix(std::string_view prefix, bool reverse, uint64_t limit) {
+  check_prefix(state_, prefix);
   return range(prefix, end_of_prefix(prefix), reverse, limit);
 }
 
 KeyRange Transaction::keys(std::string_view prefix, bool reverse, uint64_t limit) {
-  if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->open<KeyRange>(
-        {.method = Method::kKeys, .key = prefix, .reverse = reverse, .limit = limit});
-  }
-  return KeyRange(
-      open_range(state_, {std::string(prefix), end_of_prefix(prefix), reverse, limit, true, true}));
+  check_prefix(state_, prefix);
+  const rpc::Call call{.method = Method::kKeys, .key = prefix, .reverse = reverse, .limit = limit};
+  const std::string end = end_of_prefix(prefix);
+  return watched(
+      state_ == nullptr
+          ? rpc::delegate_of(state_)->open<KeyRange>(call)
+          : KeyRange(open_range(state_, {std::string(prefix), end, reverse, limit, true, true})),
+      state_, end, !reverse && limit == UINT64_MAX);
 }
 
 Result<uint64_t> Transaction::count(std::string_view prefix) {
+  check_prefix(state_, prefix);
   return count_range(prefix, end_of_prefix(prefix));
 }
 
@@ -200,14 +250,12 @@ Result<uint64_t> Transaction::count_range(std::string_view from, std::string_vie
   }
   const auto cursor = state_->new_cursor(
       {.from = std::string(from), .to = std::string(to), .user_keys = true, .keys_only = true});
-  uint64_t count = 0;
-  for (; cursor->valid(); cursor->next()) ++count;
-  ASHLAR_TRY(cursor->status());
-  return count;
+  return count_rows(*cursor);
 }
 
 Result<int64_t> Transaction::increment(std::string_view key, int64_t delta,
                                        std::chrono::milliseconds ttl) {
+  rpc::usage_of(state_).note_write(key);
   if (state_ == nullptr) {
     return rpc::delegate_of(state_)->ask<int64_t>(
         {.method = Method::kIncrement, .key = key, .number = delta, .write = {.ttl = ttl}});
@@ -232,6 +280,7 @@ Result<bool> Transaction::compare_and_set(std::string_view key,
                                           std::optional<std::string_view> desired,
                                           std::chrono::milliseconds ttl) {
   if (state_ == nullptr) {
+    rpc::usage_of(state_).note_write(key, desired.has_value());
     return rpc::delegate_of(state_)->ask<bool>({.method = Method::kCompareAndSet,
                                                 .key = key,
                                                 .expected = expected,
@@ -267,6 +316,7 @@ Result<std::optional<uint64_t>> Transaction::expires_at_ms(std::string_view key)
 }
 
 Status Transaction::persist(std::string_view key) {
+  rpc::usage_of(state_).note_write(key);
   if (state_ == nullptr) {
     return rpc::delegate_of(state_)->perform({.method = Method::kPersist, .key = key});
   }
@@ -279,6 +329,7 @@ Status Transaction::persist(std::string_view key) {
 }
 
 Status Transaction::expire(std::string_view key, std::chrono::system_clock::time_point at) {
+  rpc::usage_of(state_).note_write(key);
   if (state_ == nullptr) {
     return rpc::delegate_of(state_)->perform(
         {.method = Method::kExpire, .key = key, .number = rpc::milliseconds_of(at)});

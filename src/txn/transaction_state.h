@@ -18,6 +18,7 @@
 #include "txn/expiring_reads.h"
 #include "txn/first_expiry.h"
 #include "txn/read_set.h"
+#include "txn/usage.h"
 #include "txn/write_companion.h"
 #include "txn/write_set.h"
 
@@ -157,6 +158,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   // [TTL-2] The time by which entries are expired, from beginning to end: the snapshot's.
   uint64_t now_ms() const { return hold_.clock_ms; }
   Engine& engine() const { return engine_; }
+  TransactionUsage& usage() { return usage_; }
   const WriteCompanionSource* source() const { return source_; }
   // The last commit that it sees.
   SequenceNumber sequence() const { return hold_.sequence; }
@@ -211,6 +213,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   std::optional<Snapshot> snapshot_;  // of what hold_ holds; empty once the transaction has ended
   WriteSet writes_;
   ReadSet reads_;
+  TransactionUsage usage_;
   FirstExpiry first_expiry_;
   ExpiringReads expiring_reads_{&first_expiry_};
   // No commit up to `validated_` conflicts, as long as extent() stays the same.

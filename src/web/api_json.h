@@ -2,11 +2,13 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "ashlar/result.h"
+#include "document/json_value.h"
 #include "resp/reply_parser.h"
 
 namespace ashlar::web {
@@ -27,7 +29,9 @@ struct Credentials {
 Result<Credentials> parse_login(std::string_view body);
 
 // The response to POST /api/filter. A filter that does not parse is no failure.
-Result<std::string> filter_problem_json(std::string_view body);
+// `sample` returns the first values with a prefix.
+using Sample = std::function<std::vector<JsonValue>(const std::string& prefix)>;
+Result<std::string> filter_problem_json(std::string_view body, const Sample& sample = {});
 Result<std::vector<CommandLine>> parse_commands(std::string_view body);
 
 // {"replies": […]}. Fails with replies_too_large().

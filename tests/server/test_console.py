@@ -315,6 +315,11 @@ def test_queries_show_rows_and_plans_and_use_a_new_index(admin, redis, visit):
     tab.see("601 documents read")
     tab.click("Next rows")
     tab.see("Page 2, 3 rows")
+    tab.fill("Filter", 'city contains "om"')
+    tab.click("Run query")
+    tab.see("city matches /om/")
+    tab.go(link("query", mode="Count by", prefix="user:", by="city", filter="age = 49"))
+    wait_until(lambda: tab.rows("Rows") == [["Rome", "12"]])
 
     tab.role("link", "Indexes").click()
     tab.see("No indexes yet")

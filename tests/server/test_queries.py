@@ -197,6 +197,17 @@ def test_queries_follow_a_model(server, client, indexed, in_transaction):
     check_queries(server.start().connect(), rng, users)
 
 
+def test_counts_by_value_returned_documents_and_tokens_of_rows(client):
+    load(client, {"u:1": {"t": ["a", "b", "a"]}, "u:2": {"t": "b"}})
+    assert all_pages(client, "ASH.COUNTBY", "u:", "", "t", "LIMIT", 1) == [
+        b'{"t[*]":"a","count":1}', b'{"t[*]":"b","count":2}']
+    key, token = client("ASH.FIND", "u:", "", "KEYSONLY", "TOKENS")[1][:2]
+    assert [key, client("ASH.FIND", "u:", "", "KEYSONLY", "AFTER", token)[1]] == [b"u:1", [b"u:2"]]
+    claim = ["ASH.UPDATE", "u:", 't = "a"', '{"t": 1}', "RETURNING"]
+    assert "LIMIT 1" in str(client(*claim))
+    assert [client(*claim, "LIMIT", 1) for _ in range(2)] == [[b"u:1", b'{"t":1}'], None]
+
+
 def test_projections_and_plans(server, client):
     load(client, {f"u:{n}": {"a": n, "b": {"c": 1, "d": 2}} for n in range(300)})
     create_index(client, "by_a", "PREFIX", "u:", "FIELD", "a")

@@ -175,11 +175,13 @@ def test_no_command_uses_data_without_a_rule(client):
 PERMITTED = commands_of("""
     ASH.RANGE my: my:z; ASH.RANGE my:1 my:2 REV; ASH.PREFIX my:; ASH.PREFIX ro:x; ASH.FIND my:
     ASH.COUNT ro:; ASH.GROUP my: n>0 SUM n; ASH.DISTINCT my: n>0 n; ASH.EXPLAIN my: n>0
+    ASH.COUNTBY my: n>0 n
     ASH.UPDATE my: n>5 {"a":1}; ASH.DELETE my: n>5; ASH.DELRANGE wo:5 wo:6""") + [
         ["ASH.RANGE", "my:", "my;"], ["ASH.RANGE", b"my:\xff", "my;"]]
 REFUSED = commands_of("""
     ASH.RANGE my: mz; ASH.RANGE my my:z; ASH.RANGE my: ro:z; ASH.RANGE wo: wo:z; ASH.PREFIX my
     ASH.PREFIX one; ASH.PREFIX star*; ASH.PREFIX a:x; ASH.FIND m; ASH.FIND wo:; ASH.COUNT other:
+    ASH.COUNTBY other: n>0 n; ASH.UPDATE wo: n>0 {"a":1} LIMIT 1 RETURNING
     ASH.GROUP other:; ASH.DISTINCT other: n>0 n; ASH.EXPLAIN other:; ASH.UPDATE ro: n>0 {"a":1}
     ASH.UPDATE wo: n>0 {"a":1}; ASH.DELETE ro: n>0; ASH.DELETE other: n>0; ASH.DELRANGE ro: ro:z
     ASH.DELRANGE my: p; ASH.CHANGES; ASH.CHANGES PREFIX my: PREFIX other:; FLUSHDB; FLUSHALL

@@ -5,7 +5,6 @@
 #include "base/try.h"
 #include "bulk/repeat_check.h"
 #include "tools/commands/command.h"
-#include "tools/commands/hints.h"
 #include "tools/commands/session.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/json_text.h"
@@ -92,7 +91,6 @@ Status check_stopped_jobs(Session& session, const Arguments& arguments, const Qu
 
 Outcome update(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(QueryText query, parse_query("update", arguments[0]));
-  ASHLAR_TRY(check_key_conditions(session, query.prefix, query.filter));
   ASHLAR_TRY(check_stopped_jobs(session, arguments, query));
   if (wants_batches(arguments)) return change_in_batches(session, arguments, query, query.update);
   std::string inserted;
@@ -117,7 +115,6 @@ Outcome update(Session& session, const Arguments& arguments) {
 
 Outcome delete_matching(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(QueryText query, parse_query("delete", arguments[0]));
-  ASHLAR_TRY(check_key_conditions(session, query.prefix, query.filter));
   if (wants_batches(arguments)) return change_in_batches(session, arguments, query, std::nullopt);
   QueryWatch watch("delete");
   query.options.progress = watch.progress();

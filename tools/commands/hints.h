@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string_view>
+#include <vector>
 
 #include "tools/commands/arguments.h"
 #include "tools/commands/session.h"
@@ -12,7 +13,7 @@ namespace ashlar::tools {
 // Whether the command's outcome does not tell if anything matched. hint_why_nothing() checks that.
 bool prints_without_matches(std::string_view command);
 
-// For a command that found nothing. It reads a bounded number of keys and documents, outside any
+// For a command that found nothing. It reads at most one key, outside any
 // open transaction. The database must be open.
 void hint_why_nothing(Session& session, std::string_view command, const Arguments& arguments);
 
@@ -22,11 +23,7 @@ void hint_missing_where(Session& session, std::string_view command, std::string_
 // For an import of an AOF's folder or of several of its files, which is going to be refused.
 void hint_aof_folder(Session& session, const Arguments& arguments);
 
-// For an update or a deletion. Refuses a filter that excludes documents by a field such as `key`
-// which none of them has, because it would spare none.
-Status check_key_conditions(Session& session, std::string_view prefix, std::string_view filter);
-
-// Warns of a sort or index field such as -size, which names a member and not a direction.
-void warn_of_signed_fields(Session& session, std::string_view command, std::string_view text);
+// Shows the library's warnings about a statement.
+void show_warnings(Session& session, const std::vector<Warning>& warnings);
 
 }  // namespace ashlar::tools

@@ -1,10 +1,11 @@
-// find, distinct, group, explain: questions to documents.
+// find, distinct, countby, group, explain: questions to documents.
 #include <fmt/format.h>
 
 #include <chrono>
 #include <filesystem>
 
 #include "base/try.h"
+#include "query/grouping.h"
 #include "query/query_spec.h"
 #include "tools/commands/command.h"
 #include "tools/commands/destination.h"
@@ -151,6 +152,19 @@ Outcome distinct(Session& session, const Arguments& arguments) {
                       std::move(shape));
 }
 
+Outcome count_by(Session& session, const Arguments& arguments) {
+  ASHLAR_TRY_ASSIGN(QueryText query, parse("countby", arguments));
+  const Grouping grouping = counts_of_values(query.field);
+  RowShape shape{.has_key = false};
+  shape.columns = {member_column(grouping.by.front()), member_column("count")};
+  shape.columns.front().title = query.field;
+  RowListing listing(session, arguments, "countby");
+  query.options.progress = listing.progress();
+  return print_values(session, arguments, listing,
+                      session.db().group(query.prefix, grouping, query.filter, query.options),
+                      std::move(shape));
+}
+
 Outcome group(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(QueryText query, parse("group", arguments));
   RowShape shape{.has_key = false};
@@ -228,6 +242,20 @@ std::vector<Command> query_commands() {
        .options = {kFormatOption, kOutputOption, kGzipOption, kNoGuardOption},
        .completes_keys = true,
        .run = distinct},
+      {.name = "countby",
+       .group = kGroup,
+       .synopsis = "PREFIX FIELD [where FILTER] [CLAUSE...]",
+       .summary = "Count the documents for each value of a field.",
+       .details =
+           "  countby article: tags where published exists\n"
+           "Each element of an array counts as a value. CLAUSE: limit N  skip N  plan …, all of\n"
+           "the documents looked at.",
+       .takes_text = true,
+       .minimum_words = 1,
+       .maximum_words = 1,
+       .options = {kFormatOption, kOutputOption, kGzipOption, kNoGuardOption},
+       .completes_keys = true,
+       .run = count_by},
       {.name = "group",
        .group = kGroup,
        .synopsis = "[PREFIX] [by FIELD, …] [compute VALUE, …] [where FILTER] [CLAUSE...]",

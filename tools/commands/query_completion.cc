@@ -76,7 +76,7 @@ std::vector<std::string> query_words(std::string_view command) {
   if (command == "explain") words.emplace_back("find");
   if (command == "group") {
     for (const auto* word : {"count", "sum", "avg", "min", "max", "as"}) words.emplace_back(word);
-  } else if (command != "count" && command != "distinct") {
+  } else if (command != "count" && !takes_field(command)) {
     words.emplace_back("by");
     words.emplace_back("desc");
   }

@@ -232,8 +232,6 @@ Outcome Session::execute(const Command& command, const Result<Arguments>& parsed
   if (arguments.size() > command.maximum_words) return usage_error(command, "too many arguments");
   ASHLAR_TRY(check_places(command, arguments));
   ASHLAR_TRY(open(command.access));
-  if (command.takes_text && arguments.size() > 0)
-    warn_of_signed_fields(*this, command.name, arguments[0]);
   Outcome outcome = command.run(*this, arguments);
   if (outcome.ok() ? !*outcome || prints_without_matches(command.name)
                    : outcome.status().is(StatusCode::kNotFound)) {
@@ -266,6 +264,7 @@ int Session::report(const std::function<Outcome()>& statement, std::string_view 
   const CallScope scope(is_remote() ? nullptr : +[] { return !interrupted(); });
   const bool json = out_.json();
   Outcome outcome = true;
+  WarningScope warnings(ashlar::Dialect::kWords);
   try {
     outcome = statement();
   } catch (const std::bad_alloc&) {
@@ -277,6 +276,7 @@ int Session::report(const std::function<Outcome()>& statement, std::string_view 
   }
   const Status shown = out_.flush();
   if (outcome.ok() && !shown.ok() && !interrupted()) outcome = shown;
+  if (outcome.ok()) show_warnings(*this, warnings.warnings());
   if (!outcome.ok()) out_.failure(without_passwords(name_interrupt(outcome.status())), where);
   for (const std::string& text : std::exchange(hints_, {})) {
     // An error in JSON is for a program, which expects nothing after it.

@@ -76,9 +76,6 @@ class Backend {
 
   // Returns how many of the keys there were.
   virtual Result<uint64_t> del(const std::set<std::string>& keys) = 0;
-  // Outside the open transaction. Fails if `most_documents` documents do not settle it.
-  virtual Result<bool> has_match(std::string_view prefix, std::string_view filter,
-                                 uint64_t most_documents) = 0;
   // A server fills in only the form that `as_json` asks for.
   virtual Result<Explanation> explain(std::string_view prefix, std::string_view filter,
                                       const QueryOptions& options, bool as_json) = 0;

@@ -99,8 +99,6 @@ class FolderBackend final : public Backend {
   }
 
   Result<uint64_t> del(const std::set<std::string>& keys) override;
-  Result<bool> has_match(std::string_view prefix, std::string_view filter,
-                         uint64_t most_documents) override;
   Result<Explanation> explain(std::string_view prefix, std::string_view filter,
                               const QueryOptions& options, bool /*as_json*/) override {
     return db_.explain(prefix, filter, options);
@@ -153,17 +151,6 @@ Result<uint64_t> FolderBackend::del(const std::set<std::string>& keys) {
   }
   ASHLAR_TRY(db_.write(batch));
   return found;
-}
-
-Result<bool> FolderBackend::has_match(std::string_view prefix, std::string_view filter,
-                                      uint64_t most_documents) {
-  const Snapshot now = db_.snapshot();
-  QueryOptions options;
-  options.limit = 1;
-  options.snapshot = &now;
-  options.progress = [&](uint64_t looked_at) { return looked_at < most_documents; };
-  ASHLAR_TRY_ASSIGN(const uint64_t found, db_.count_where(prefix, filter, options));
-  return found > 0;
 }
 
 // Of one snapshot, or of the open transaction.

@@ -305,7 +305,7 @@ class QueryParser {
   Result<QueryText> parse() {
     if (command_ == "explain") scanner_.take_word("find");
     ASHLAR_TRY(take_prefix());
-    if (command_ == "distinct") {
+    if (takes_field(command_)) {
       ASHLAR_TRY_ASSIGN(query_.field, take_field(scanner_));
     }
     while (scanner_.peek().kind != Kind::kEnd) ASHLAR_TRY(take_clause());
@@ -328,7 +328,7 @@ class QueryParser {
   Status take_prefix() {
     const bool absent =
         scanner_.peek().kind == Kind::kEnd || is_reserved_clause(scanner_.peek(), clauses_);
-    if (absent && (is_change() || command_ == "distinct")) {
+    if (absent && (is_change() || takes_field(command_))) {
       return scanner_.expected("the prefix of the keys; \"\" means all");
     }
     if (absent) return {};
@@ -435,7 +435,7 @@ std::vector<std::string_view> clause_words(std::string_view command) {
     return {"where", "select", "without", "order",     "limit",
             "skip",  "after",  "plan",    "collation", "collate"};
   }
-  if (command == "count" || command == "distinct") return {"where", "limit", "skip", "plan"};
+  if (command == "count" || takes_field(command)) return {"where", "limit", "skip", "plan"};
   if (command == "group") return {"by", "compute", "where", "limit", "skip", "plan"};
   if (command == "delete") {
     return {"where", "order", "limit", "skip", "plan", "collation", "collate"};

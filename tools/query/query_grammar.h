@@ -1,7 +1,7 @@
 // The commands about documents as a person types them. All of their grammar is here:
 //
 //   find, count, explain   [PREFIX] [where FILTER] CLAUSE...
-//   distinct               PREFIX FIELD [where FILTER] CLAUSE...
+//   distinct, countby      PREFIX FIELD [where FILTER] CLAUSE...
 //   group                  [PREFIX] [by FIELD, …] [compute VALUE, …] [where FILTER] CLAUSE...
 //   update                 PREFIX where FILTER CHANGE, … [upsert [key KEY]] CLAUSE...
 //   delete                 PREFIX where FILTER CLAUSE...
@@ -41,7 +41,7 @@ struct QueryText {
   std::string filter;
   bool has_filter = false;
   QueryOptions options;
-  std::string field;   // distinct
+  std::string field;   // distinct, countby
   Grouping grouping;   // group: every value has a name
   std::string update;  // update: JSON for Database::update_where
 };
@@ -60,5 +60,10 @@ Result<IndexText> parse_index_text(std::string_view text);
 
 // The words that may begin a clause of the command; none if it is none of the above.
 std::vector<std::string_view> clause_words(std::string_view command);
+
+// Whether a field follows the prefix.
+inline bool takes_field(std::string_view command) {
+  return command == "distinct" || command == "countby";
+}
 
 }  // namespace ashlar::tools

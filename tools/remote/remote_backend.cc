@@ -3,8 +3,6 @@
 #include <map>
 
 #include "api/database_internals.h"
-#include "document/json_text.h"
-#include "filter/filter.h"
 #include "remote/calls.h"
 #include "remote/server_errors.h"
 
@@ -66,24 +64,6 @@ Result<uint64_t> RemoteBackend::del(const std::set<std::string>& keys) {
   uint64_t found = 0;
   for (const Reply& reply : replies) found += static_cast<uint64_t>(reply.number);
   return found;
-}
-
-// The server cannot be told when to give up, so the first documents are matched here.
-Result<bool> RemoteBackend::has_match(std::string_view prefix, std::string_view filter,
-                                      uint64_t most_documents) {
-  ASHLAR_TRY_ASSIGN(const Filter parsed, Filter::parse(filter));
-  const Snapshot outside = db_.snapshot();
-  const DocumentRange documents =
-      db_.find(prefix, {}, {.limit = most_documents, .snapshot = &outside});
-  uint64_t looked_at = 0;
-  for (const Entry& entry : documents) {
-    const Result<JsonValue> document = parse_json(entry.value);
-    if (document.ok() && parsed.matches(*document)) return true;
-    ++looked_at;
-  }
-  ASHLAR_TRY(documents.status());
-  if (looked_at == most_documents) return Status::aborted("too many documents");
-  return false;
 }
 
 Result<Explanation> RemoteBackend::explain(std::string_view prefix, std::string_view filter,

@@ -26,8 +26,6 @@ class RemoteBackend final : public Backend {
       : Backend(database), server_(std::move(server)) {}
 
   Result<uint64_t> del(const std::set<std::string>& keys) override;
-  Result<bool> has_match(std::string_view prefix, std::string_view filter,
-                         uint64_t most_documents) override;
   Result<Explanation> explain(std::string_view prefix, std::string_view filter,
                               const QueryOptions& options, bool as_json) override;
   Result<std::vector<bool>> find_existing(const Batch& batch) override;

@@ -3,6 +3,9 @@
 
 const { fileURLToPath } = require("node:url");
 const { types } = require("node:util");
+const { warn } = require("./warnings");
+
+const YEAR_MS = 365 * 86_400_000;
 
 function failure(code, message, options) {
   return Object.assign(new Error(message, options), { code });
@@ -69,14 +72,22 @@ function onDisk(options) {
     : choice(durability, "durability", { disk: true, process: false });
 }
 
+function checkDuration(milliseconds) {
+  if (milliseconds > 50 * YEAR_MS && Math.abs(milliseconds - Date.now()) < 2 * YEAR_MS) {
+    warn("a number that looks like a timestamp is taken as milliseconds from now",
+      "pass a duration, or give expire() a Date");
+  }
+}
+
 // Milliseconds, with 0 for no expiry.
 function ttlOf(ttl) {
   if (ttl === undefined || ttl === null || ttl === Infinity) return 0;
+  if (typeof ttl === "number") checkDuration(ttl);
   if (typeof ttl === "number" && ttl > 0 && ttl <= Number.MAX_SAFE_INTEGER) return Math.ceil(ttl);
   throw invalid("ttl must be a positive number of milliseconds");
 }
 
 module.exports = {
-  choice, failure, folder, invalid, knownOptions, onDisk, text, textOrBytes, texts, ttlOf,
-  wholeNumber,
+  checkDuration, choice, failure, folder, invalid, knownOptions, onDisk, text, textOrBytes, texts,
+  ttlOf, wholeNumber,
 };

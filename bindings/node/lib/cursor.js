@@ -3,6 +3,8 @@
 
 const native = require("./native");
 const { failure } = require("./arguments");
+const { USES } = require("./query");
+const { showWarnings } = require("./warnings");
 
 // Format in native/reader.h.
 const SKIP = 0;
@@ -95,7 +97,7 @@ class Cursor {
     this.#valueFormat = formatOf(options.values, options.valueEncoding);
     this.#stopWatching = watchSignal(this.#signal, () => native.abort(this.#handle));
     this.#handle = query
-      ? native.openQuery(source, query)
+      ? native.openQuery(source, query, USES.rows)
       : native.openRange(source, this.#bounds.from, this.#bounds.to, this.#reverse, synchronous,
         Number.isInteger(options.limit) && options.limit >= 0);
   }
@@ -127,6 +129,7 @@ class Cursor {
     const reading = native.read(this.#handle, size, this.#keyFormat, this.#valueFormat);
     this.#onRead?.(reading);
     const chunk = await reading;
+    if (this.#query) showWarnings();
     throwIfAborted(this.#signal);
     this.#accept(chunk);
   }

@@ -3,14 +3,14 @@
 
 const fs = require("node:fs/promises");
 const path = require("node:path");
-const { setTimeout: sleep } = require("node:timers/promises");
 const native = require("./native");
 const { choice, failure, folder, invalid, knownOptions, onDisk, text, wholeNumber } =
   require("./arguments");
 const { ChangeFeed } = require("./feed");
 const { Snapshot, kDatabase, kHandle, kWatch, requireOpen, whenOpen } = require("./level");
-const { hasDefinition, indexOptionsOf } = require("./query");
+const { indexOptionsOf } = require("./query");
 const { Retries } = require("./retries");
+const { OPEN, checkCalls, checkCount, checkOptions } = require("./signatures");
 const { Store, encodeKey, methodsOf } = require("./store");
 const { Transaction, kAwaitCalls, kEndedByCaller } = require("./transaction");
 const { DatabaseWatch } = require("./watch");
@@ -18,7 +18,6 @@ const { DatabaseWatch } = require("./watch");
 // Compression in include/ashlar/options.h. The booleans are classic-level's.
 const COMPRESSIONS = { none: 0, lz4: 1, snappy: 2, zstd: 3, false: 0, true: 1 };
 const DEFAULT_RETRIES = 100;
-const INDEX_POLL_MS = 20;
 const DEFAULT_TIMEOUT_MS = 10000;
 const URL_START = /^[a-z][a-z\d+]+:\/\//i;
 
@@ -61,16 +60,19 @@ const exists = (file) => fs.access(file).then(() => true, () => false);
 const backupOf = (backup) => ({ ...backup, takenAt: new Date(backup.takenAt) });
 
 class AshlarLevel extends Store {
+  static #METHODS = methodsOf(Store, AshlarLevel);
+
   #location;
   #retries = new Retries();
 
   constructor(location, options) {
     const checked = folder(location, "the location");
+    checkOptions("open", options, OPEN);
     super({
       createIfMissing: true,
       errorIfExists: true,
       explicitSnapshots: true,
-      additionalMethods: methodsOf(Store, AshlarLevel),
+      additionalMethods: AshlarLevel.#METHODS,
     }, options);
     this.#location = checked;
     this[kDatabase] = this;
@@ -131,17 +133,8 @@ class AshlarLevel extends Store {
   }
 
   createIndex(name, options) {
-    return whenOpen(this, async () => {
-      const definition = indexOptionsOf(options);
-      try {
-        await native.createIndex(this[kHandle], text(name, "the name"), definition);
-      } catch (error) {
-        const mayExist = options?.ifNotExists && error.code === "ASHLAR_INVALID_ARGUMENT";
-        const index = mayExist && await this.#index(name);
-        if (!index || !hasDefinition(index, definition)) throw error;
-        if (definition.wait) await this.#makeReady(name);
-      }
-    });
+    return whenOpen(this, () =>
+      native.createIndex(this[kHandle], text(name, "the name"), indexOptionsOf(options)));
   }
 
   dropIndex(name) {
@@ -212,16 +205,6 @@ class AshlarLevel extends Store {
     return location;
   }
 
-  async #index(name) {
-    return (await this.indexes()).find((index) => index.name === name);
-  }
-
-  async #makeReady(name) {
-    let state;
-    while ((state = (await this.#index(name))?.state) === "building") await sleep(INDEX_POLL_MS);
-    if (state !== "ready") await this.rebuildIndex(name);
-  }
-
   #beginAfter(conflicts, options) {
     return whenOpen(this, async () => {
       const transaction = new Transaction(this, options, conflicts);
@@ -233,18 +216,24 @@ class AshlarLevel extends Store {
   async #attempt(conflicts, body, settings) {
     const transaction = await this.#beginAfter(conflicts, settings);
     try {
-      const result = await transaction[kWatch].runBody(body, transaction);
+      const result = await transaction[kWatch].runBody(body, transaction, conflicts > 0);
       await transaction[kAwaitCalls]();
       // Closing the database also ends the transaction, and then commit() must fail.
       if (!transaction[kEndedByCaller]) await transaction.commit();
       return result;
+    } catch (error) {
+      if (error?.code === "ASHLAR_CONFLICT") transaction[kWatch].explainConflict(error.message);
+      throw error;
     } finally {
       await transaction.close();
     }
   }
 }
 
+checkCalls(AshlarLevel);
+
 async function open(location, options) {
+  checkCount("open", arguments, 2);
   const db = new AshlarLevel(location, options);
   try {
     await db.open();
@@ -259,11 +248,15 @@ async function open(location, options) {
 }
 
 function connect(target, options) {
+  checkCount("connect", arguments, 2);
+  if (typeof options !== "object") checkOptions("connect", options, OPEN);
+  const given = typeof options === "object" ? options : undefined;
   const isServer = target instanceof URL && target.protocol !== "file:";
-  return open(isServer ? target.href : target, { ...options, connect: true });
+  return open(isServer ? target.href : target, { ...given, connect: true });
 }
 
 async function restoreBackup(backups, destination, options) {
+  checkCount("restoreBackup", arguments, 3);
   const number = wholeNumber(knownOptions(options, ["number"]).number ?? 0, "number");
   const [from, to] = [folder(backups, "the folder"), folder(destination, "the destination")];
   const handle = native.create();
@@ -274,4 +267,11 @@ async function restoreBackup(backups, destination, options) {
   }
 }
 
-module.exports = { AshlarLevel, connect, open, restoreBackup };
+function newId() {
+  checkCount("newId", arguments, 0);
+  return native.newId();
+}
+
+const words = (given) => native.words(text(given, "the text"));
+
+module.exports = { AshlarLevel, connect, newId, open, restoreBackup, words };

@@ -36,6 +36,19 @@ export type Update = string | object;
 /** "age", "-age" for descending order, or { age: -1 }. */
 export type OrderedField = string | Record<string, 1 | -1 | "asc" | "desc">;
 
+/** The database's value type, unless that is text or bytes: queries decode JSON in any case. */
+type Document<V> = unknown extends V ? any : [V] extends [string | Uint8Array] ? any : V;
+/** Other prefixes may hold documents with other members. */
+type OpenDocument<V> = Document<V> & Record<string, any>;
+/** Can also be destructured as [key, value]. */
+export type Pair<K, V> = { key: K; value: V } & Iterable<any>;
+
+export interface DuplicateError extends Error {
+  code: "ASHLAR_DUPLICATE";
+  /** The name of the unique index; empty if an upsert's key was taken. */
+  index: string;
+}
+
 export type ErrorCode =
   | `LEVEL_${string}`
   | "ASHLAR_BUSY"
@@ -105,7 +118,7 @@ export interface QueryOptions {
   sort?: OrderedField | OrderedField[] | undefined;
   limit?: number | undefined;
   skip?: number | undefined;
-  /** Overrules the planner: "scan", "index NAME", "intersect NAME NAME" or "union". */
+  /** Overrules the planner: "scan", "index NAME", "intersect NAME NAME", "union" or "keys". */
   plan?: string | undefined;
   /** The ICU locale that sorts strings. */
   collation?: string | undefined;
@@ -316,15 +329,36 @@ declare class Store<KDefault, VDefault>
   increment<K = KDefault>(
     key: K, delta?: number | bigint,
     options?: DelOptions<K> & TtlOptions): Promise<number | bigint>;
+  /** Stores the value under the prefix and a newId(), and resolves to that key. */
+  add(prefix: string, value: VDefault): Promise<string>;
+  add<V = VDefault>(prefix: string, value: V, options: PutOptions<string, V>): Promise<string>;
+  /** Stores the value only if the key is new, and resolves to whether it was. */
+  insert(key: KDefault, value: VDefault): Promise<boolean>;
+  insert<K = KDefault, V = VDefault>(key: K, value: V, options: PutOptions<K, V>): Promise<boolean>;
+  /** Stores `desired` if the value equals `expected`. Undefined stands for an absent key. */
+  compareAndSet<K = KDefault, V = VDefault>(key: K, expected: V | undefined,
+    desired: V | undefined, options?: PutOptions<K, V>): Promise<boolean>;
+  /** The part of a document at a path such as "address.city". */
+  getPath<T = any, K = KDefault>(
+    key: K, path: string, options?: AbstractHasOptions<K>): Promise<T | undefined>;
   /** Changes one document atomically. Resolves to false if there is no such key. */
-  update<K = KDefault>(
-    key: K, update: Update, options?: DelOptions<K> & { upsert?: boolean }): Promise<boolean>;
+  update<K = KDefault>(key: K, update: Update,
+    options?: DelOptions<K> & TtlOptions & { upsert?: boolean }): Promise<boolean>;
   /** Counts keys, whatever their values. */
   count(prefix?: Prefix, options?: { snapshot?: AbstractSnapshot }): Promise<number>;
 
-  find<V = any, K = KDefault>(prefix: Prefix, filter?: Filter, options?: FindOptions<K, V>):
-    AbstractIterator<typeof this, K, V>;
-  findPage<V = any, K = KDefault>(
+  find<V = OpenDocument<VDefault>, K = KDefault>(
+    prefix: Prefix, filter?: Filter,
+    options?: FindOptions<K, V>): AbstractIterator<typeof this, K, V>;
+  findOne<V = Document<VDefault>, K = KDefault>(prefix: Prefix, filter?: Filter,
+    options?: Omit<FindOptions<K, V>, "limit">): Promise<Pair<K, V> | undefined>;
+  /** Changes the first match atomically, and resolves to its new pair. */
+  updateOne<V = Document<VDefault>>(prefix: Prefix, filter: Filter, update: Update,
+    options?: Omit<UpdateWhereOptions, "limit" | "skip">): Promise<Pair<KDefault, V> | undefined>;
+  /** Counts the documents for each value of a field, or each element of its arrays. */
+  countBy<T = any>(prefix: Prefix, field: string, filter?: Filter,
+    options?: ReadQueryOptions): Promise<Map<T, number>>;
+  findPage<V = OpenDocument<VDefault>, K = KDefault>(
     prefix: Prefix, filter: Filter,
     options: FindOptions<K, V> & { limit: number }): Promise<Page<K, V>>;
   countWhere(prefix: Prefix, filter?: Filter, options?: ReadQueryOptions): Promise<number>;
@@ -396,6 +430,12 @@ export declare function connect<K = string, V = string>(
 /** Creates an AshlarLevel and waits until it is open. */
 export declare function open<K = string, V = string>(
   location: Location, options?: DatabaseOptions<K, V>): Promise<AshlarLevel<K, V>>;
+
+/** 24 hexadecimal digits that sort by the time of the call. */
+export declare function newId(): string;
+
+/** The words of a text, in lower case and without accents. */
+export declare function words(text: string): string[];
 
 /** Restores the latest backup, or the one with this number, into a new folder. */
 export declare function restoreBackup(

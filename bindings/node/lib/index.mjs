@@ -1,5 +1,5 @@
 // The package's ES module entry point. It shares its classes with the CommonJS one.
 import ashlar from "./index.js";
 
-export const { AshlarLevel, connect, open, restoreBackup } = ashlar;
+export const { AshlarLevel, connect, newId, open, restoreBackup, words } = ashlar;
 export default ashlar;

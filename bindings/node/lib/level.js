@@ -6,9 +6,12 @@ const { AbstractChainedBatch, AbstractLevel, AbstractSnapshot } = require("abstr
 const native = require("./native");
 const { failure, invalid, onDisk, ttlOf } = require("./arguments");
 const { BufferView, Cursor, boundsOf } = require("./cursor");
+const { FORMATS, withCheckedEncodings } = require("./encodings");
 const { EntryIterator, KeyIterator, ValueIterator } = require("./iterators");
 const { takingPrefixes } = require("./prefixes");
 const { Query } = require("./query");
+const { OPERATION, PUT, checkOptions } = require("./signatures");
+const { checkWildcard, showWarnings } = require("./warnings");
 
 // The native handle of a database, transaction or snapshot.
 const kHandle = Symbol("handle");
@@ -65,9 +68,9 @@ function sourceOf(level, options) {
   return snapshot[kHandle];
 }
 
-// Returns the handle that a write goes to.
-function targetOf(level) {
-  level[kWatch].noteWrite();
+// Returns the handle that a write to the encoded key goes to.
+function targetOf(level, key) {
+  level[kWatch].noteWrite(key);
   return level[kHandle];
 }
 
@@ -81,6 +84,7 @@ class ChainedBatch extends AbstractChainedBatch {
   }
 
   _add(operation) {
+    checkOptions("batch", operation, OPERATION, this.db);
     if (operation.type === "put") ttlOf(operation.ttl);
     /** @param {string | Uint8Array | undefined} data */
     const copy = (data) => (ArrayBuffer.isView(data) ? Buffer.from(data) : data);
@@ -94,6 +98,7 @@ class ChainedBatch extends AbstractChainedBatch {
   }
 
   async _write(options) {
+    checkOptions("write", options, PUT, this.db);
     return this.db._batch(this.#operations, options);
   }
 }
@@ -101,12 +106,12 @@ class ChainedBatch extends AbstractChainedBatch {
 class Level extends takingPrefixes(AbstractLevel) {
   constructor(manifest, options) {
     super({
-      encodings: { buffer: true, utf8: true, view: true },
+      encodings: FORMATS,
       has: true,
       getSync: true,
       signals: { iterators: true },
       ...manifest,
-    }, options);
+    }, withCheckedEncodings(options));
   }
 
   _get(key, options) {
@@ -132,20 +137,23 @@ class Level extends takingPrefixes(AbstractLevel) {
   }
 
   _put(key, value, options) {
-    return native.write(targetOf(this), onDisk(options), key, value, ttlOf(options.ttl));
+    return native.write(targetOf(this, key), onDisk(options), key, value, ttlOf(options.ttl));
   }
 
   _del(key, options) {
-    return native.write(targetOf(this), onDisk(options), key);
+    if (this[kDatabase] === this) checkWildcard(key); // a transaction checks its own
+    return native.write(targetOf(this, key), onDisk(options), key);
   }
 
   _batch(operations, options) {
     const writes = [];
     for (const operation of operations) {
       const ttl = operation.type === "put" ? ttlOf(operation.ttl ?? options.ttl) : undefined;
-      writes.push(this.#keyOf(operation), operation.value, ttl);
+      const key = this.#keyOf(operation);
+      this[kWatch].noteWrite(key);
+      writes.push(key, operation.value, ttl);
     }
-    return native.writeMany(targetOf(this), onDisk(options), writes);
+    return native.writeMany(this[kHandle], onDisk(options), writes);
   }
 
   _chainedBatch() {
@@ -200,7 +208,9 @@ function requireOpen(level) {
 async function whenOpen(level, action) {
   if (level.status === "opening") return level.deferAsync(() => whenOpen(level, action));
   requireOpen(level);
-  return action();
+  const result = await action();
+  showWarnings();
+  return result;
 }
 
 module.exports = {

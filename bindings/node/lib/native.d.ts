@@ -55,6 +55,9 @@ interface Commit {
 }
 
 // native/database_calls.cc
+export function takeWarnings(): { kind: number; problem: string; advice: string }[] | undefined;
+export function checkWildcard(key: string): void;
+export function checkConflict(message: string, keys: Bytes[]): void;
 export function checkFolderPath(path: string): string;
 export function create(): Handle;
 export function open(database: Handle, path: string, settings: OpenSettings): Promise<void>;
@@ -100,13 +103,16 @@ export function write(source: Handle, onDisk: OnDisk, key: Bytes, value?: Bytes,
 export function writeMany(source: Handle, onDisk: OnDisk,
   writes: (Bytes | number | undefined)[]): Promise<void>;
 export function writeSync(source: Handle, onDisk: OnDisk, key: Bytes, value?: Bytes,
-  ttl?: number): void;
+  ttl?: number): true | undefined;
+export function compareAndSet(source: Handle, onDisk: OnDisk, key: Bytes,
+  expected: Bytes | undefined, desired: Bytes | undefined, ttl: number): Promise<boolean>;
+export function getPath(source: Handle, key: Bytes, path: string): Promise<string | undefined>;
 export function clear(source: Handle, onDisk: OnDisk, from: Bytes, to: Bytes | undefined,
   reverse: boolean, limit: number): Promise<void>;
 export function increment(source: Handle, onDisk: OnDisk, key: Bytes, delta: bigint,
   ttl: number): Promise<bigint>;
 export function update(source: Handle, onDisk: OnDisk, key: Bytes, update: string,
-  upsert: boolean): Promise<boolean>;
+  upsert: boolean, ttl: number): Promise<boolean>;
 export function getCollection(source: Handle, key: Bytes, asText: boolean): Promise<
   { type: 1 | 2 | 3 | 4; elements: { member: Bytes; value: Bytes; score: number }[] } | undefined>;
 export function ttl(source: Handle, key: Bytes): Promise<number | undefined>;
@@ -117,7 +123,7 @@ export function persist(source: Handle, onDisk: OnDisk, key: Bytes): Promise<boo
 // native/query_calls.cc
 export function openRange(source: Handle, from: Bytes, to: Bytes | undefined,
   reverse: boolean, synchronous: boolean, hasLimit: boolean): Handle;
-export function openQuery(source: Handle, query: Query): Handle;
+export function openQuery(source: Handle, query: Query, use: number): Handle;
 export function read(reader: Handle, limit: number, keyFormat: number,
   valueFormat: number): Promise<Chunk>;
 export function readSync(reader: Handle, limit: number, keyFormat: number,
@@ -131,6 +137,11 @@ export function distinct(reader: Handle, field: string): Promise<string>;
 export function group(reader: Handle, grouping: ReturnType<typeof groupingOf>): Promise<string>;
 export function explain(reader: Handle): Promise<{ text: string; json: string }>;
 export function updateWhere(reader: Handle, update: string): Promise<number>;
+export function updateOne(reader: Handle, update: string):
+  Promise<{ key: Buffer; value: Buffer } | undefined>;
+export function countBy(reader: Handle, field: string): Promise<string>;
+export function newId(): string;
+export function words(text: string): string[];
 export function deleteWhere(reader: Handle): Promise<number>;
 export function startBatchJob(
   reader: Handle, update: string | undefined, name: string): Promise<void>;

@@ -5,10 +5,12 @@
 const { types } = require("node:util");
 const { AbstractSublevel } = require("abstract-level");
 const { invalid, knownOptions } = require("./arguments");
+const { registerCheckedEncodings, withCheckedEncodings } = require("./encodings");
+const { BOUNDS, CLEAR, checkCalls } = require("./signatures");
+const { checkWildcard } = require("./warnings");
 
-const BOUNDS = ["gt", "gte", "lt", "lte"];
-const CLEAR_OPTIONS = ["prefix", ...BOUNDS, "limit", "reverse", "keyEncoding", "snapshot", "sync",
-  "durability"];
+// Other libraries narrow a range with these.
+const FOREIGN_BOUNDS = ["start", "end", "from", "to", "min", "max", "stop", "where", "filter"];
 const LAST_CODE_POINT = 0x10ffff;
 
 const isKey = (value) => typeof value === "string" || types.isUint8Array(value);
@@ -34,6 +36,7 @@ function rangeOf(level, given) {
   if (!isKey(prefix) || !["utf8", "buffer", "view"].includes(encoding.commonName)) {
     throw invalid("a prefix must be a string or bytes, and needs the keyEncoding utf8, buffer or view");
   }
+  checkWildcard(prefix);
   const start = encoding.commonName === "utf8" ? String(Buffer.from(prefix)) : Buffer.from(prefix);
   const end = endOf(start);
   const [lower, upper] = [range.gte ?? range.gt, range.lte ?? range.lt];
@@ -50,13 +53,20 @@ function rangeOf(level, given) {
 
 // Beside a bound, abstract-level passes unknown options on to listeners. Without one, they are
 // more likely a misspelt bound.
-function checkClearOptions(options) {
+function checkClearOptions(options, extra) {
+  if (extra !== undefined && typeof extra !== "function") {
+    throw invalid("clear takes one argument, such as { gte, lt } or { prefix, limit }");
+  }
   if (options === undefined || options === null) return;
   if (Object.prototype.toString.call(options) !== "[object Object]") {
     throw invalid("clear takes a prefix or a range, such as { gte, lt }; batch() deletes listed keys");
   }
   if ("prefix" in options && options.prefix === undefined) throw invalid("the prefix is undefined");
-  if (!BOUNDS.some((bound) => bound in options)) knownOptions(options, CLEAR_OPTIONS);
+  if (!Number.isInteger(options.limit ?? 0) && options.limit !== Infinity) {
+    throw invalid("limit must be an integer");
+  }
+  const has = (name) => name in options;
+  if (!BOUNDS.some(has) || FOREIGN_BOUNDS.some(has)) knownOptions(options, CLEAR);
 }
 
 /**
@@ -65,9 +75,15 @@ function checkClearOptions(options) {
  */
 function takingPrefixes(Base) {
   return class extends Base {
-    async clear(options) {
+    /** @param {any[]} args */
+    constructor(...args) {
+      super(...args);
+      registerCheckedEncodings(this);
+    }
+
+    async clear(options, extra) {
       const range = rangeOf(this, options);
-      checkClearOptions(isKey(options) ? undefined : options);
+      checkClearOptions(isKey(options) ? undefined : options, extra);
       return super.clear(range);
     }
 
@@ -84,11 +100,12 @@ function takingPrefixes(Base) {
     }
 
     _sublevel(name, options) {
-      return new Sublevel(this, name, options);
+      return new Sublevel(this, name, withCheckedEncodings(options));
     }
   };
 }
 
 class Sublevel extends takingPrefixes(AbstractSublevel) {}
+checkCalls(Sublevel);
 
 module.exports = { rangeOf, takingPrefixes };

@@ -8,10 +8,8 @@ const { choice, invalid, knownOptions, text, textOrBytes, texts, wholeNumber } =
 // The engine refuses far less; this limit ends a circular structure.
 const MAXIMUM_DEPTH = 1000;
 const AGGREGATES = { $count: 0, $sum: 1, $avg: 2, $min: 3, $max: 4 };
-// A JSON object, or a field and an operator. A prefix such as "year=2024/" ends with a separator.
-const LOOKS_LIKE_FILTER = new RegExp(
-  String.raw`^\s*(\{\s*"|(not |\()*[\w$.[\]-]+(\s*[!<>=]| (not )?(in ?\(|` +
-  "between |exists|is |contains |matches |starts with |i?like )))(?!.*[:/=]$)");
+// Use in native/query_calls.cc.
+const USES = { rows: 0, result: 1, change: 2 };
 const NUMERIC_TEXT = /^-?\d+(\.\d+)?(e[+-]?\d+)?$/i;
 const ORDERING_OPERATORS = ["$gt", "$gte", "$lt", "$lte", "$min", "$max"];
 const typesWarnedOf = new Set();
@@ -87,21 +85,10 @@ function objectText(value, name, isFilter) {
 const filterText = (filter) => objectText(filter, "the filter", true);
 const updateText = (update) => objectText(update, "the update", false);
 
-// The filter of a query that was given only a prefix.
-function noFilter(prefix) {
-  if (typeof prefix === "string" && LOOKS_LIKE_FILTER.test(prefix)) {
-    process.emitWarning(`${JSON.stringify(prefix)} is taken as a key prefix. If it is a filter, ` +
-      'pass "" before it; if not, pass {} after it.', { code: "ASHLAR_PREFIX" });
-  }
-  return "";
-}
-
 // Takes "age", "-age", { age: -1 }, or an array of those.
 function orderedFields(fields, name) {
-  return [fields ?? []].flat().flatMap((field) => {
-    if (typeof field === "string") {
-      return { path: field.replace(/^-/, ""), descending: field.startsWith("-") };
-    }
+  return [fields ?? []].flat().flatMap(/** @returns {object} */ (field) => {
+    if (typeof field === "string") return { signed: field };
     if (typeof field !== "object" || field === null) throw invalid(`${name} must name fields`);
     return Object.entries(field).map(([path, direction]) => ({
       path,
@@ -160,14 +147,8 @@ function indexOptionsOf(options) {
     where: filterText(given.where ?? ""),
     collation: text(given.collation ?? "", "collation"),
     wait: given.wait !== false,
+    ifNotExists: Boolean(given.ifNotExists),
   };
 }
 
-// Whether an entry of indexes() has these options.
-function hasDefinition(index, options) {
-  const definitionOf = ({ prefix, fields, unique, sparse, where, collation }) =>
-    JSON.stringify([String(prefix), fields, unique, sparse, where, collation]);
-  return definitionOf(index) === definitionOf(options);
-}
-
-module.exports = { Query, groupingOf, hasDefinition, indexOptionsOf, noFilter, updateText };
+module.exports = { Query, USES, groupingOf, indexOptionsOf, updateText };

@@ -2,18 +2,23 @@
 // counters, updates and queries.
 "use strict";
 
-const { types } = require("node:util");
+const { isDeepStrictEqual, types } = require("node:util");
 const native = require("./native");
-const { failure, invalid, onDisk, text, textOrBytes, ttlOf } = require("./arguments");
+const { checkDuration, failure, invalid, knownOptions, onDisk, text, textOrBytes, ttlOf } =
+  require("./arguments");
 const { throwIfAborted, watchSignal } = require("./cursor");
+const { parseJson } = require("./encodings");
 const { SyncIterator } = require("./iterators");
 const { Level, kDatabase, kWatch, requireOpen, sourceOf, targetOf, whenOpen } = require("./level");
 const { rangeOf } = require("./prefixes");
-const { Query, groupingOf, noFilter, updateText } = require("./query");
+const { Query, USES, groupingOf, updateText } = require("./query");
+const { showWarnings } = require("./warnings");
 
 const FIND_OPTIONS = [...Query.FIND_OPTIONS, "keyEncoding", "valueEncoding"];
 const DELETE_OPTIONS = [...Query.WRITE_OPTIONS, "inBatches"];
 const UPDATE_OPTIONS = [...DELETE_OPTIONS, "upsert", "upsertKey"];
+const FIND_ONE_OPTIONS = FIND_OPTIONS.filter((name) => name !== "limit");
+const UPDATE_ONE_OPTIONS = ["sort", "collation", "plan", "upsert", "upsertKey", "signal"];
 const BATCH_OPTIONS = ["inBatches", "job", "progress", "signal"];
 // By CollectionValue::Type in include/ashlar/collection.h: hash, list, set and sorted set.
 const COLLECTIONS = {
@@ -53,25 +58,74 @@ function encodeKey(level, key, options) {
   return level.keyEncoding(options?.keyEncoding).encode(key);
 }
 
+function encodeValue(level, value, options) {
+  level._assertValidValue(value);
+  return level.valueEncoding(options?.valueEncoding).encode(value);
+}
+
+// The result of findOne() and updateOne(). It can also be destructured as [key, value].
+function pairOf([key, value]) {
+  return Object.defineProperty({ key, value }, Symbol.iterator,
+    { value: () => [key, value].values() });
+}
+
 class Store extends Level {
   putSync(key, value, options) {
     this.#requireSyncWrites();
-    // @ts-expect-error: abstract-level's types omit its protected methods.
-    this._assertValidValue(value);
+    const encodedValue = encodeValue(this, value, options);
     const encodedKey = encodeKey(this, key, options);
-    const valueEncoding = this.valueEncoding(options?.valueEncoding);
-    const encodedValue = valueEncoding.encode(value);
-    native.writeSync(targetOf(this), onDisk(options), encodedKey, encodedValue,
-      ttlOf(options?.ttl));
+    if (native.writeSync(targetOf(this, encodedKey), onDisk(options), encodedKey, encodedValue,
+      ttlOf(options?.ttl))) showWarnings();
     if (this.listenerCount("write") === 0) return;
+    const valueEncoding = this.valueEncoding(options?.valueEncoding);
     this.#emitWrite({ type: "put", key, encodedKey, value, valueEncoding, encodedValue }, options);
   }
 
   delSync(key, options) {
     this.#requireSyncWrites();
     const encodedKey = encodeKey(this, key, options);
-    native.writeSync(targetOf(this), onDisk(options), encodedKey);
+    if (native.writeSync(targetOf(this, encodedKey), onDisk(options), encodedKey)) showWarnings();
     if (this.listenerCount("write") > 0) this.#emitWrite({ type: "del", key, encodedKey }, options);
+  }
+
+  async add(prefix, value, options) {
+    const key = text(prefix, "the prefix") + native.newId();
+    await this.put(key, value, { ...options, keyEncoding: "utf8" });
+    return key;
+  }
+
+  async insert(key, value, options) {
+    try {
+      return await this.#write(native.compareAndSet, key, options, () =>
+        [undefined, encodeValue(this, value, options), ttlOf(options?.ttl)]);
+    } catch (error) {
+      if (error.code === "ASHLAR_WRONG_TYPE") return false;
+      throw error;
+    }
+  }
+
+  async compareAndSet(key, ...args) {
+    if (args.length < 2) throw invalid("compareAndSet takes a key, the expected and the new value");
+    const [expected, desired, options] = args;
+    const encode = (value) => (value === undefined ? value : encodeValue(this, value, options));
+    const [wanted, replacement] = [encode(expected), encode(desired)];
+    const encoding = this.valueEncoding(options?.valueEncoding);
+    for (let stored = wanted; ;) {
+      const operands = () => [stored, replacement, ttlOf(options?.ttl)];
+      if (await this.#write(native.compareAndSet, key, options, operands)) return true;
+      if (encoding.commonName !== "json" || wanted === undefined) return false;
+      // Equal values can differ as text, in white space or in the order of members.
+      stored = await this.get(key, { keyEncoding: options?.keyEncoding, valueEncoding: "buffer" });
+      if (!stored || !isDeepStrictEqual(parseJson(String(stored)), JSON.parse(wanted))) return false;
+    }
+  }
+
+  getPath(key, path, options) {
+    return whenOpen(this, async () => {
+      const json = await native.getPath(sourceOf(this, options), encodeKey(this, key, options),
+        text(path, "the path"));
+      return json === undefined ? json : parseJson(json);
+    });
   }
 
   entriesSync(options) {
@@ -94,35 +148,33 @@ class Store extends Level {
   }
 
   expire(key, when, options) {
-    return whenOpen(this, () => {
+    return this.#write(native.expire, key, options, () => {
       const time = types.isDate(when) ? when.getTime() : when;
       if (!Number.isFinite(time)) {
         throw invalid("the expiry must be a Date or a number of milliseconds from now");
       }
-      return native.expire(targetOf(this), onDisk(options), encodeKey(this, key, options), time,
-        !types.isDate(when));
+      if (!types.isDate(when)) checkDuration(time);
+      return [time, !types.isDate(when)];
     });
   }
 
   persist(key, options) {
-    return whenOpen(this, () =>
-      native.persist(targetOf(this), onDisk(options), encodeKey(this, key, options)));
+    return this.#write(native.persist, key, options, () => []);
   }
 
-  increment(key, delta = 1, options) {
-    return whenOpen(this, async () => {
+  async increment(key, delta = 1, options) {
+    const sum = await this.#write(native.increment, key, options, () => {
       if (typeof delta !== "bigint" && !Number.isSafeInteger(delta)) {
         throw invalid("the delta must be a safe integer or a BigInt");
       }
-      const sum = await native.increment(targetOf(this), onDisk(options),
-        encodeKey(this, key, options), BigInt(delta), ttlOf(options?.ttl));
-      return typeof delta === "number" && Number.isSafeInteger(Number(sum)) ? Number(sum) : sum;
+      return [BigInt(delta), ttlOf(options?.ttl)];
     });
+    return typeof delta === "number" && Number.isSafeInteger(Number(sum)) ? Number(sum) : sum;
   }
 
   update(key, update, options) {
-    return whenOpen(this, () => native.update(targetOf(this), onDisk(options),
-      encodeKey(this, key, options), updateText(update), Boolean(options?.upsert)));
+    return this.#write(native.update, key, options, () =>
+      [updateText(update), Boolean(options?.upsert), ttlOf(options?.ttl)]);
   }
 
   count(prefix = "", options) {
@@ -130,8 +182,14 @@ class Store extends Level {
       native.count(sourceOf(this, options), textOrBytes(prefix, "the prefix")));
   }
 
-  find(prefix, filter = noFilter(prefix), options) {
+  find(prefix, filter = "", options) {
     return this.#documents(new Query(prefix, filter, options, FIND_OPTIONS), options);
+  }
+
+  async findOne(prefix, filter = "", options) {
+    const first = { ...knownOptions(options, FIND_ONE_OPTIONS), limit: 1 };
+    const [entry] = await this.find(prefix, filter, first).all();
+    return entry && pairOf(entry);
   }
 
   async findPage(prefix, filter, options) {
@@ -141,21 +199,26 @@ class Store extends Level {
     return { entries, after: entries.length === query.limit ? query.resumeToken : undefined };
   }
 
-  countWhere(prefix, filter = noFilter(prefix), options) {
+  countWhere(prefix, filter = "", options) {
     return this.#run(prefix, filter, options, Query.READ_OPTIONS, native.countWhere);
+  }
+
+  async countBy(prefix, field, filter = "", options) {
+    return new Map(parseJson(await this.#run(prefix, filter, options, Query.READ_OPTIONS,
+      (reader) => native.countBy(reader, text(field, "the field")))));
   }
 
   distinct(prefix, field, filter = "", options) {
     return this.#run(prefix, filter, options, Query.READ_OPTIONS,
-      (reader) => native.distinct(reader, text(field, "the field"))).then(JSON.parse);
+      (reader) => native.distinct(reader, text(field, "the field"))).then(parseJson);
   }
 
   group(prefix, grouping, filter = "", options) {
     return this.#run(prefix, filter, options, Query.READ_OPTIONS,
-      (reader) => native.group(reader, groupingOf(grouping))).then(JSON.parse);
+      (reader) => native.group(reader, groupingOf(grouping))).then(parseJson);
   }
 
-  async explain(prefix, filter = noFilter(prefix), options) {
+  async explain(prefix, filter = "", options) {
     const plan = await this.#run(prefix, filter, options, Query.FIND_OPTIONS, native.explain);
     return { text: plan.text, plan: JSON.parse(plan.json) };
   }
@@ -167,6 +230,15 @@ class Store extends Level {
     }
     return this.#change(prefix, filter, options, UPDATE_OPTIONS,
       (reader) => native.updateWhere(reader, updateText(update)));
+  }
+
+  async updateOne(prefix, filter, update, options) {
+    const changed = await this.#change(prefix, filter, options, UPDATE_ONE_OPTIONS,
+      (reader) => native.updateOne(reader, updateText(update)));
+    if (changed === undefined) return undefined;
+    const keys = this.keyEncoding();
+    const key = keys.decode(keys.format === "utf8" ? String(changed.key) : changed.key);
+    return pairOf([key, parseJson(String(changed.value))]);
   }
 
   deleteWhere(prefix, filter, options) {
@@ -189,25 +261,33 @@ class Store extends Level {
     this.emit("write", [{ ...options, ...operation, keyEncoding }]);
   }
 
+  // Calls a native write to one key, with the further arguments that `operands` returns.
+  #write(call, key, options, operands) {
+    return whenOpen(this, () => {
+      const encodedKey = encodeKey(this, key, options);
+      return call(targetOf(this, encodedKey), onDisk(options), encodedKey, ...operands());
+    });
+  }
+
   #documents(query, options) {
     const { keyEncoding, valueEncoding = "json", signal, snapshot } = options ?? {};
     const withQuery = { query, keyEncoding, valueEncoding, signal, snapshot };
-    return this.iterator(withQuery);
+    return super.iterator(withQuery);
   }
 
   #change(prefix, filter, options, optionNames, call) {
     return this.#run(prefix, filter, options, optionNames, (reader) => {
       this[kWatch].noteWrite();
       return call(reader);
-    });
+    }, USES.change);
   }
 
   // Runs a query that has one result, which `call` gets from the native reader.
-  #run(prefix, filter, options, optionNames, call) {
+  #run(prefix, filter, options, optionNames, call, use = USES.result) {
     return whenOpen(this, async () => {
       const query = new Query(prefix, filter, options, optionNames);
       throwIfAborted(options?.signal);
-      const reader = native.openQuery(sourceOf(this, options), query);
+      const reader = native.openQuery(sourceOf(this, options), query, use);
       let stopWatching;
       try {
         stopWatching = watchSignal(options?.signal, () => native.abort(reader));

@@ -7,8 +7,10 @@ const { types } = require("node:util");
 const native = require("./native");
 const { choice, failure, knownOptions, onDisk, text, wholeNumber } = require("./arguments");
 const { kDatabase, kHandle, kWatch, requireOpen, whenOpen } = require("./level");
+const { checkCalls } = require("./signatures");
 const { Store, methodsOf } = require("./store");
 const { TransactionWatch } = require("./watch");
+const { showWarnings } = require("./warnings");
 
 // Set by commit() and rollback().
 const kEndedByCaller = Symbol("endedByCaller");
@@ -16,10 +18,10 @@ const kAwaitCalls = Symbol("awaitCalls");
 // For the calls that go on after a body has returned.
 const LONGEST_WAIT_MS = 10_000;
 const READS = ["get", "getMany", "has", "hasMany", "getCollection", "ttl", "count", "countWhere",
-  "distinct", "group", "explain", "savepoint"];
+  "distinct", "group", "explain", "savepoint", "getPath", "findOne", "countBy"];
 // A chained batch writes through _batch.
 const WRITES = ["put", "del", "batch", "_batch", "clear", "expire", "persist", "increment",
-  "update", "updateWhere", "deleteWhere"];
+  "update", "updateWhere", "deleteWhere", "add", "insert", "compareAndSet", "updateOne"];
 
 class Transaction extends Store {
   static OPTIONS = ["isolation", "readOnly", "durability", "sync", "timeout"];
@@ -142,7 +144,9 @@ class Transaction extends Store {
     this.#pendingWrites.add(write);
     if (this.status === "open") this.#unseenWrites?.push(write);
     try {
-      return await write;
+      const result = await write;
+      showWarnings();
+      return result;
     } catch (error) {
       if (this.status === "open") await nextTurn();
       throw error;
@@ -151,5 +155,6 @@ class Transaction extends Store {
     }
   }
 }
+checkCalls(Transaction);
 
 module.exports = { Transaction, kAwaitCalls, kEndedByCaller };

@@ -2,9 +2,12 @@
 "use strict";
 
 const { AsyncLocalStorage } = require("node:async_hooks");
+const native = require("./native");
+const { showWarnings } = require("./warnings");
 
 const OLD_TRANSACTION_MS = 10_000;
 const MAXIMUM_SOUND_BODIES = 1000;
+const MAXIMUM_OUTSIDE_WRITES = 1000;
 const CODE = "ASHLAR_TRANSACTION";
 const UNUSED = "A transaction was never used, so the writes through the database while it was " +
   "open were not part of it. Make the calls on the transaction: tx.put(), not db.put().";
@@ -13,13 +16,14 @@ const OLD = `A transaction has held writes for ${OLD_TRANSACTION_MS / 1000} s, w
 const DISCARDED = "with a transaction open; its uncommitted writes are discarded.";
 
 // Tells a body's writes from concurrent ones. It slows every promise of the process, so it is
-// enabled only while a body has yet to use its transaction.
+// enabled only for the first run of a body, and for a run after its first conflict.
 /** @type {AsyncLocalStorage<TransactionWatch>} */
 const runningBody = new AsyncLocalStorage();
-const unusedBodies = new Set();
+const tracedBodies = new Set();
 // The source texts of the bodies that used their transaction in their last run. These are not
 // traced, because enabling and disabling the storage costs about as much as a write.
 const soundBodies = new Set();
+const tracedAfterConflict = new Set();
 const uncommitted = new Set();
 
 const warn = (message) => process.emitWarning(message, { code: CODE });
@@ -35,9 +39,10 @@ class DatabaseWatch {
   writes = 0;
   hasWarnedOfUnused = false;
 
-  noteWrite() {
+  // Without a key, it may be any.
+  noteWrite(key = "") {
     this.writes++;
-    if (unusedBodies.size > 0) runningBody.getStore()?.noteWriteOfBody(this);
+    if (tracedBodies.size > 0) runningBody.getStore()?.noteWriteOfBody(this, key);
   }
 }
 
@@ -50,6 +55,9 @@ class TransactionWatch {
   #hasTimeout;
   #bodySource = "";
   #hasBodyWritten = false;
+  #outsideWrites = [];
+  /** @type {TransactionWatch | undefined} */
+  #outer;
   #wasUsed = false;
   #ageTimer;
 
@@ -61,17 +69,30 @@ class TransactionWatch {
     this.#hasTimeout = Boolean(timeout);
   }
 
-  runBody(body, transaction) {
-    this.#bodySource = String(body);
-    if (this.#isReadOnly || this.#database.hasWarnedOfUnused || soundBodies.has(this.#bodySource)) {
-      return body(transaction);
-    }
-    unusedBodies.add(this);
+  runBody(body, transaction, followsConflict) {
+    const source = String(body);
+    this.#bodySource = source;
+    const isDoubtful = followsConflict && !tracedAfterConflict.has(source);
+    const isKnown = soundBodies.has(source) || soundBodies.size === MAXIMUM_SOUND_BODIES;
+    if (this.#isReadOnly || (isKnown && !isDoubtful)) return body(transaction);
+    if (isDoubtful && soundBodies.has(source)) tracedAfterConflict.add(source);
+    this.#outer = runningBody.getStore();
+    tracedBodies.add(this);
     return runningBody.run(this, body, transaction);
   }
 
-  noteWriteOfBody(database) {
-    if (database === this.#database) this.#hasBodyWritten = true;
+  // `writer` is the watch of a database or transaction.
+  noteWriteOfBody(writer, key) {
+    this.#outer?.noteWriteOfBody(writer, key);
+    if (writer === this || !tracedBodies.has(this)) return;
+    if (writer === this.#database) this.#hasBodyWritten = true;
+    if (this.#outsideWrites.length < MAXIMUM_OUTSIDE_WRITES) this.#outsideWrites.push(key);
+  }
+
+  explainConflict(message) {
+    if (this.#outsideWrites.length === 0) return;
+    native.checkConflict(message, this.#outsideWrites);
+    showWarnings();
   }
 
   noteRead(read) {
@@ -82,10 +103,10 @@ class TransactionWatch {
 
   noteUse() {
     this.#wasUsed = true;
-    this.#stopTracing();
   }
 
-  noteWrite() {
+  noteWrite(key = "") {
+    if (tracedBodies.size > 0) runningBody.getStore()?.noteWriteOfBody(this, key);
     if (this.#isReadOnly || uncommitted.has(this)) return;
     if (uncommitted.size === 0) process.on("exit", warnAtExit);
     uncommitted.add(this);
@@ -94,8 +115,9 @@ class TransactionWatch {
   }
 
   end({ commits, byClosingDatabase }) {
-    this.#stopTracing();
-    if (!this.#wasUsed) soundBodies.delete(this.#bodySource);
+    this.#outer = undefined;
+    if (tracedBodies.delete(this) && tracedBodies.size === 0) runningBody.disable();
+    if (!this.#wasUsed && !this.#database.hasWarnedOfUnused) soundBodies.delete(this.#bodySource);
     else if (soundBodies.size < MAXIMUM_SOUND_BODIES) soundBodies.add(this.#bodySource);
     clearTimeout(this.#ageTimer);
     if (uncommitted.delete(this) && byClosingDatabase) warn(`The database was closed ${DISCARDED}`);
@@ -110,10 +132,6 @@ class TransactionWatch {
     if (this.#wasUsed || this.#isReadOnly) return false;
     if (this.#bodySource) return this.#hasBodyWritten;
     return commits && this.#database.writes !== this.#earlierWrites;
-  }
-
-  #stopTracing() {
-    if (unusedBodies.delete(this) && unusedBodies.size === 0) runningBody.disable();
   }
 }
 

@@ -5,6 +5,7 @@
 #include "addon.h"
 #include "ashlar/path.h"
 #include "ashlar/size.h"
+#include "warnings.h"
 
 namespace ashlar::node {
 namespace {
@@ -20,6 +21,30 @@ napi_value create_store(const Call& call) {
 // (path) -> a warning, or ""
 napi_value check_path(const Call& call) {
   return call.js.text(require(check_folder_path(call[0].bytes())));
+}
+
+// () -> [{kind, problem, advice}], or undefined for none
+napi_value take_warnings(const Call& call) {
+  if (kept_warnings().empty()) return nullptr;
+  const Js js = call.js;
+  return js.array(std::exchange(kept_warnings(), {}), [&](const Warning& warning) {
+    return js.object({{"kind", js.count(static_cast<uint64_t>(warning.kind))},
+                      {"problem", js.text(warning.problem)},
+                      {"advice", js.text(warning.advice)}});
+  });
+}
+
+// (key or prefix)
+napi_value check_key(const Call& call) {
+  if (const auto warning = check_wildcard(call[0].bytes())) keep_warnings({*warning});
+  return nullptr;
+}
+
+// (message, keys)
+napi_value explain_conflict(const Call& call) {
+  if (const auto warning = check_conflict(call[0].bytes(), call[1].byte_strings()))
+    keep_warnings({*warning});
+  return nullptr;
 }
 
 Options open_options(const Value& given) {
@@ -106,7 +131,7 @@ napi_value begin_transaction(const Call& call) {
       .age_limit = std::chrono::milliseconds(call[4].integer())};
   const auto conflicts = static_cast<int>(call[5].integer());
   Source source = call.source();
-  const bool may_wait = source.store->is_connected;
+  const bool may_wait = source.store->is_connected || conflicts > 0;
   source.transaction = std::make_shared<Transaction>(
       may_wait ? Transaction(nullptr) : source.database().begin_after(conflicts, options));
   const Handle handle = call.addon.add(std::move(source));
@@ -217,6 +242,9 @@ napi_value read_statistics(const Call& call) {
 
 std::span<const Export> database_exports() {
   static constexpr Export kExports[] = {
+      {"takeWarnings", take_warnings},
+      {"checkWildcard", check_key},
+      {"checkConflict", explain_conflict},
       {"checkFolderPath", check_path},
       {"create", create_store},
       {"open", open_store},

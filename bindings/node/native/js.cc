@@ -4,6 +4,8 @@
 #include <exception>
 #include <new>
 
+#include "ashlar/index.h"
+
 namespace ashlar::node {
 namespace {
 
@@ -202,6 +204,8 @@ napi_value Js::error(const Status& status) const {
   if (status.is(StatusCode::kAborted)) {
     check(napi_set_named_property(env, result, "name", text("AbortError")));
   }
+  if (status.is(StatusCode::kDuplicate))
+    check(napi_set_named_property(env, result, "index", text(duplicate_index(status))));
   if (is_locked_out(status)) check(napi_set_named_property(env, result, "locked", boolean(true)));
   return result;
 }

@@ -7,6 +7,7 @@
 
 #include "addon.h"
 #include "keys.h"
+#include "warnings.h"
 
 namespace ashlar::node {
 namespace {
@@ -192,7 +193,7 @@ napi_value write_many(const Call& call) {
   return submit_write(call.source(), std::move(write), call[1]);
 }
 
-// (source, onDisk, key, value, ttl)
+// (source, onDisk, key, value, ttl) -> true if there are warnings
 napi_value write_now(const Call& call) {
   const Source& source = call.source();
   source.require_idle();
@@ -200,16 +201,19 @@ napi_value write_now(const Call& call) {
   const Bytes key_bytes(call[2]);
   const std::string_view key = engine_key(key_bytes.view());
   WriteOptions options{.durability = durability_of(call[1])};
+  WarningScope scope(Dialect::kSigned);
   if (call[4].is_undefined()) {
     require(source.transaction ? source.transaction->del(key)
                                : source.database().del(key, options));
-    return nullptr;
+  } else {
+    const Bytes value(call[3]);
+    options.ttl = milliseconds(call[4].integer());
+    require(source.transaction ? source.transaction->set(key, value.view(), options.ttl)
+                               : source.database().set(key, value.view(), options));
   }
-  const Bytes value(call[3]);
-  options.ttl = milliseconds(call[4].integer());
-  require(source.transaction ? source.transaction->set(key, value.view(), options.ttl)
-                             : source.database().set(key, value.view(), options));
-  return nullptr;
+  if (scope.warnings().empty()) return nullptr;
+  keep_warnings(scope.warnings());
+  return call.js.boolean(true);
 }
 
 void delete_each_key(Reader& reader, uint64_t limit, std::optional<Durability> durability) {
@@ -260,15 +264,42 @@ napi_value increment_value(const Call& call) {
       });
 }
 
-// (source, onDisk, key, update, upsert) -> whether there was a document to change
+// (source, onDisk, key, expected, desired, ttl) -> whether it has written; undefined is an absent
+// key
+napi_value compare_and_set(const Call& call) {
+  const auto optional = [](const Value& value) {
+    return value.is_undefined() ? std::nullopt : std::optional(value.bytes());
+  };
+  const Source& source = call.source();
+  const WriteOptions options{durability_of(call[1]), milliseconds(call[5].integer())};
+  return source.submit(kWriteQueue, [source, options, key = engine_key(call[2]),
+                                     expected = optional(call[3]), desired = optional(call[4])] {
+    return boolean_reply(
+        require(source.transaction
+                    ? source.transaction->compare_and_set(key, expected, desired, options.ttl)
+                    : source.database().compare_and_set(key, expected, desired, options)));
+  });
+}
+
+// (source, key, path) -> JSON, or undefined
+napi_value get_path(const Call& call) {
+  const Source source = call.source().for_one_read();
+  return source.submit_read(kGetQueue, [source, key = engine_key(call[1]), path = call[2].bytes()] {
+    auto json = source.transaction ? source.transaction->get_path(key, path)
+                                   : source.database().get_path(key, path, source.read_options());
+    return found(json.status()) ? text_reply(*std::move(json)) : Reply();
+  });
+}
+
+// (source, onDisk, key, update, upsert, ttl) -> whether there was a document to change
 napi_value update_document(const Call& call) {
   const Source& source = call.source();
-  const WriteOptions options{.durability = durability_of(call[1])};
+  const WriteOptions options{durability_of(call[1]), milliseconds(call[5].integer())};
   Update update;
   update.operators(call[3].bytes()).upsert(call[4].boolean());
   return source.submit(kWriteQueue, [source, options, key = engine_key(call[2]), update] {
     return boolean_reply(found(source.transaction
-                                   ? source.transaction->update(key, update)
+                                   ? source.transaction->update(key, update, options.ttl)
                                    : source.database().update(key, update, options)));
   });
 }
@@ -331,6 +362,8 @@ std::span<const Export> key_exports() {
       {"writeSync", write_now},
       {"clear", clear_range},
       {"increment", increment_value},
+      {"compareAndSet", compare_and_set},
+      {"getPath", get_path},
       {"update", update_document},
       {"ttl", read_ttl},
       {"expire", expire_key},

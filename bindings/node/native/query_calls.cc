@@ -30,15 +30,22 @@ napi_value open_range(const Call& call) {
                     call[4].boolean());
 }
 
+// What a query is opened for. lib/query.js has the same numbers.
+enum class Use : unsigned char { kRows, kResult, kChange };
+
 std::vector<IndexField> fields_of(const Value& list) {
   std::vector<IndexField> fields;
   for (const Value& field : list.elements()) {
-    fields.emplace_back(field["path"].bytes()).descending = field["descending"].boolean();
+    if (field["path"].is_undefined()) {
+      fields.push_back(signed_field(field["signed"].bytes()));
+    } else {
+      fields.emplace_back(field["path"].bytes()).descending = field["descending"].boolean();
+    }
   }
   return fields;
 }
 
-// (source, query) -> handle
+// (source, query, Use) -> handle
 napi_value open_query(const Call& call) {
   const Value given = call[1];
   Query query{given["prefix"].bytes(), given["filter"].bytes(), {}};
@@ -53,7 +60,10 @@ napi_value open_query(const Call& call) {
   options.collation = given["collation"].bytes();
   options.upsert = given["upsert"].boolean();
   options.upsert_key = given["upsertKey"].bytes();
-  return add_reader(call, std::make_shared<Reader>(call.source(), std::move(query)), false);
+  const auto use = static_cast<Use>(call[2].integer());
+  const auto reader = std::make_shared<Reader>(call.source(), std::move(query), use == Use::kRows);
+  return use == Use::kChange ? call.js.count(call.addon.add(reader))
+                             : add_reader(call, reader, false);
 }
 
 // The read that (reader, limit, key format, value format) asks for.
@@ -136,6 +146,17 @@ napi_value distinct_values(const Call& call) {
   });
 }
 
+// (reader, field) -> JSON of pairs
+napi_value count_values(const Call& call) {
+  return run_query(call, kSlowQueue, [field = call[1].bytes()](auto& target, const Query& query) {
+    std::string json = "[";
+    for (const auto& [value, count] :
+         require(target.count_by(query.prefix, field, query.filter, query.options)))
+      json.append(json.size() > 1 ? ",[" : "[").append(value + "," + std::to_string(count) + "]");
+    return text_reply(json + "]");
+  });
+}
+
 // (reader, {by, values}) -> JSON
 napi_value group_documents(const Call& call) {
   Grouping grouping{.by = call[1]["by"].byte_strings()};
@@ -163,6 +184,31 @@ napi_value update_documents(const Call& call) {
     return count_reply(
         require(target.update_where(query.prefix, query.filter, update, query.options)));
   });
+}
+
+// (reader, update) -> {key, value} as Buffers, or undefined
+napi_value update_first(const Call& call) {
+  return run_query(
+      call, kWriteQueue, [update = call[1].bytes()](auto& target, const Query& query) -> Reply {
+        auto changed = target.update_one(query.prefix, query.filter, update, query.options);
+        if (!found(changed.status())) return {};
+        return [document = *std::move(changed)](Js js) {
+          return js.object({{"key", js.buffer(document.key == kStoredEmptyKey ? std::string_view()
+                                                                              : document.key)},
+                            {"value", js.buffer(document.value)}});
+        };
+      });
+}
+
+// ()
+napi_value make_id(const Call& call) {
+  return call.js.ascii(new_id());
+}
+
+// (text)
+napi_value split_words(const Call& call) {
+  return call.js.array(words(call[0].bytes()),
+                       [&](const std::string& word) { return call.js.text(word); });
 }
 
 // (reader)
@@ -232,7 +278,8 @@ napi_value create_index(const Call& call) {
                              .sparse = given["sparse"].boolean(),
                              .where = given["where"].bytes(),
                              .collation = given["collation"].bytes(),
-                             .wait = given["wait"].boolean()};
+                             .wait = given["wait"].boolean(),
+                             .exist_ok = given["ifNotExists"].boolean()};
   const Source& source = call.source();
   return source.submit(kSlowQueue, [source, name = call[1].bytes(), options] {
     return status_reply(source.database().create_index(name, options));
@@ -293,6 +340,10 @@ std::span<const Export> query_exports() {
       {"group", group_documents},
       {"explain", explain_query},
       {"updateWhere", update_documents},
+      {"updateOne", update_first},
+      {"countBy", count_values},
+      {"newId", make_id},
+      {"words", split_words},
       {"deleteWhere", delete_documents},
       {"startBatchJob", start_batch_job},
       {"advanceBatchJob", advance_batch_job},

@@ -9,6 +9,8 @@ namespace {
 // chunk's memory, so this also bounds what one retained entry keeps alive.
 constexpr std::size_t kChunkBytes = std::size_t{64} << 10;
 
+constexpr uint64_t kRowsOfOnePage = 100;
+
 bool is_ascii(std::string_view bytes) {
   unsigned char all = 0;
   for (const char byte : bytes) all |= static_cast<unsigned char>(byte);
@@ -52,13 +54,18 @@ Reader::Reader(const Source& source, Bounds bounds, bool reverse, bool has_limit
       reverse_(reverse),
       has_limit_(has_limit) {}
 
-Reader::Reader(const Source& source, Query query)
-    : source_(source.for_one_read()), query_(std::move(query)), is_query_(true) {
+Reader::Reader(const Source& source, Query query, bool reads_rows)
+    : source_(source.for_one_read()),
+      query_(std::move(query)),
+      is_query_(true),
+      is_one_page_(reads_rows && query_.options.limit <= kRowsOfOnePage) {
   query_.options.snapshot = source_.snapshot.get();
   query_.options.progress = [this](uint64_t) { return !aborted_; };
 }
 
 void Reader::take_snapshot() {
+  was_just_opened_ = is_one_page_;
+  if (is_one_page_) return open();
   close();
   source_.snapshot = Source{source_.store}.for_reader().snapshot;
   query_.options.snapshot = source_.snapshot.get();
@@ -119,7 +126,7 @@ Chunk Reader::read(std::size_t limit, Format keys, Format values) {
 }
 
 Chunk Reader::read_pinned(std::size_t limit, Format keys, Format values) {
-  if (must_open_ || may_pin_) open();
+  if (!std::exchange(was_just_opened_, false) && (must_open_ || may_pin_)) open();
   Chunk chunk{{keys}, {values}};
   const auto is_full = [&] {
     return chunk.count >= limit ||

@@ -47,13 +47,14 @@ struct Query {
   QueryOptions options;
 };
 
-// A connection's reader takes its snapshot only in pin(), which waits for another process.
+// A connection's reader takes its snapshot only in pin(), which waits for another process. A query
+// for one page needs none, and gets its rows there instead.
 //
 // Threads: one at a time, except for abort() and pin().
 class Reader {
  public:
   Reader(const Source& source, Bounds bounds, bool reverse, bool has_limit = false);
-  Reader(const Source& source, Query query);
+  Reader(const Source& source, Query query, bool reads_rows);
   Reader(const Reader&) = delete;
   Reader& operator=(const Reader&) = delete;
 
@@ -111,6 +112,8 @@ class Reader {
   Bounds bounds_;
   Query query_;
   bool is_query_ = false;
+  bool is_one_page_ = false;
+  bool was_just_opened_ = false;
   bool reverse_ = false;
   bool has_limit_ = false;  // JavaScript applies it
   bool must_open_ = true;

@@ -22,6 +22,16 @@ export async function use(): Promise<unknown[]> {
   for await (const [key, found] of db.find<User>("user:", { age: { $gt: 1 } }, { sort: "age" })) {
     db.putSync(key.toUpperCase(), found);
   }
+  const first: User | undefined = (await db.findOne("user:", { age: 1 }))?.value;
+  const counts: Map<string, number> = await db.countBy("user:", "name");
+  for await (const [, found] of db.find("user:")) {
+    found.name.toUpperCase() + found.ofAnotherPrefix;
+    // @ts-expect-error: an age is a number
+    found.age.toUpperCase();
+  }
+  for await (const [, found] of (await open("text")).find("user:")) found.any.thing();
+  // @ts-expect-error: a User has no such member
+  (await db.updateOne("user:", {}, { age: 2 }))?.value.nmae;
   const entries: Array<[string, User]> = [...db.entriesSync({ gte: "user:" })];
   const groups = await db.group("user:", { by: "name", values: { mean: { $avg: "age" } } });
   const taken: Date = (await restoreBackup("backups", "restored")).takenAt;
@@ -39,5 +49,5 @@ export async function use(): Promise<unknown[]> {
   // @ts-expect-error: a deletion needs a filter
   await db.deleteWhere("user:");
   await db.deleteWhere("user:", {}, { inBatches: true, job: "all", progress: (n) => n.toFixed() });
-  return [level, user, age, entries, groups, taken, bytes];
+  return [level, first, counts, user, age, entries, groups, taken, bytes];
 }

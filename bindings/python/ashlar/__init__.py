@@ -13,7 +13,7 @@ import typing as _typing
 from ._libraries import explaining_missing_libraries as _explaining_missing_libraries
 
 with _explaining_missing_libraries():
-    from ._native import VERSION as _VERSION, Cursor
+    from ._native import VERSION as _VERSION, Cursor, new_id, words
 
 from ._backups import list_backups, restore_backup, verify_backups
 from ._changes import Change, ChangeFeed, ChangeSet
@@ -25,10 +25,11 @@ from ._errors import (
     DuplicateError, Error, ForkError, InvalidArgumentError, NoSpaceError, NotFoundError,
     OutOfMemoryError, ReadOnlyError, StorageError, TooLargeError, UncertainError, UnsupportedError,
     WrongTypeError)
-from ._records import BackupInfo, BatchJobInfo, Explanation, IndexInfo
+from ._records import BackupInfo, BatchJobInfo, Explanation, IndexInfo, Pair
 from ._store import MISSING, Batch, Store
 from ._transactions import Snapshot, Transaction
-from ._warnings import ComparisonWarning, ConnectWarning, PathWarning, TransactionWarning
+from ._warnings import (
+    ArgumentWarning, ComparisonWarning, ConnectWarning, PathWarning, TransactionWarning)
 
 if _typing.TYPE_CHECKING:
     from . import aio as aio  # noqa: F401
@@ -40,14 +41,14 @@ else:
 
 __version__ = _VERSION
 __all__ = [
-    "AbortedError", "BackupInfo", "Batch", "BatchJobInfo", "BusyError", "Change", "ChangeFeed",
-    "ChangeSet", "ClosedError", "ComparisonWarning", "ConflictError", "ConnectWarning",
-    "CorruptionError", "Cursor", "Database",
-    "DecodeError", "Documents", "DuplicateError", "Error", "Explanation", "ForkError", "IndexInfo",
-    "InvalidArgumentError", "MISSING", "NoSpaceError", "NotFoundError", "OutOfMemoryError",
-    "PathWarning", "ReadOnlyError", "Snapshot", "StorageError", "Store", "TooLargeError",
-    "Transaction", "TransactionWarning", "UncertainError", "UnsupportedError", "WrongTypeError",
-    "connect", "encode_common", "list_backups", "open", "restore_backup", "verify_backups",
+    "AbortedError", "ArgumentWarning", "BackupInfo", "Batch", "BatchJobInfo", "BusyError", "Change",
+    "ChangeFeed", "ChangeSet", "ClosedError", "ComparisonWarning", "ConflictError",
+    "ConnectWarning", "CorruptionError", "Cursor", "Database", "DecodeError", "Documents",
+    "DuplicateError", "Error", "Explanation", "ForkError", "IndexInfo", "InvalidArgumentError",
+    "MISSING", "NoSpaceError", "NotFoundError", "OutOfMemoryError", "Pair", "PathWarning",
+    "ReadOnlyError", "Snapshot", "StorageError", "Store", "TooLargeError", "Transaction",
+    "TransactionWarning", "UncertainError", "UnsupportedError", "WrongTypeError", "connect",
+    "encode_common", "list_backups", "new_id", "open", "restore_backup", "verify_backups", "words",
 ]
 
 # Tracebacks then say ashlar.ConflictError, not ashlar._errors.ConflictError.

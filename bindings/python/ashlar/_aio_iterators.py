@@ -14,6 +14,7 @@ from ._aio_workers import Opening, Pool, Runner, SerialQueue, Wrapper
 from ._changes import ChangeSet
 from ._errors import AbortedError, ClosedError, InvalidArgumentError
 from ._types import Duration
+from ._warnings import ArgumentWarning, warn
 
 T = TypeVar("T")
 
@@ -69,12 +70,18 @@ class Cursor(Wrapper, AsyncIterator[T]):
     _blocking: RowBuffer
 
     def __init__(self, open_cursor: Callable[[], _native.Cursor[Any]], runner: Runner,
-                 reads_ahead: bool, project: Callable[[Any], Any] = lambda row: row) -> None:
+                 reads_ahead: bool) -> None:
         super().__init__(RowBuffer(open_cursor), SerialQueue(runner))
-        self._project: Callable[[Any], T] = project
         self._rows_ahead = 1
         self._maximum_rows_ahead = MAXIMUM_ROWS_AHEAD if reads_ahead else 1
         self._is_closed = False
+
+    def __bool__(self) -> bool:
+        if self._blocking._cursor is not None:
+            return bool(self._blocking._cursor)
+        warn("a cursor that has not been read is always true; test `await db.find_one(...)`, or "
+             "`await cursor.to_list()`", ArgumentWarning)
+        return True
 
     async def __aenter__(self) -> Cursor[T]:
         await self._runner.run(self._blocking.open)
@@ -92,7 +99,8 @@ class Cursor(Wrapper, AsyncIterator[T]):
             raise StopAsyncIteration
         if self._rows_ahead < self._maximum_rows_ahead:
             self._rows_ahead += 1
-        return self._project(self._blocking.rows.popleft())
+        row: T = self._blocking.rows.popleft()
+        return row
 
     async def to_list(self, length: int | None = None) -> list[T]:
         """Return the next `length` rows, or all. This is faster than `async for`."""
@@ -107,7 +115,7 @@ class Cursor(Wrapper, AsyncIterator[T]):
         except BaseException:
             buffered.extendleft(reversed(rows))  # for the next read
             raise
-        return list(map(self._project, rows))
+        return rows
 
     async def resume_token(self) -> str | None:
         """Return the `after` argument that continues find() after the last document yielded."""

@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import functools
-import operator
 from collections.abc import Callable, Iterable
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
 
@@ -29,6 +28,8 @@ class Store(Wrapper, Generic[K, V]):
         super().__init__(blocking, runner)
         self._reads_ahead = reads_ahead
 
+    add = threaded(_documents.Documents.add)
+    insert = threaded(_documents.Documents.insert)
     exists = threaded(_documents.Documents.exists)
     delete = threaded(_documents.Documents.delete)
     count = threaded(_documents.Documents.count)
@@ -89,8 +90,8 @@ class Store(Wrapper, Generic[K, V]):
 
     def values(self, prefix: Key = "", *, reverse: bool = False,
                limit: int | None = None) -> Cursor[V]:
-        return Cursor(lambda: self._blocking.items(prefix, reverse=reverse, limit=limit),
-                      self._runner, self._reads_ahead, operator.itemgetter(1))
+        return Cursor(lambda: self._blocking.values(prefix, reverse=reverse, limit=limit),
+                      self._runner, self._reads_ahead)
 
     def range(self, start: Key | None = None, stop: Key | None = None, *, reverse: bool = False,
               limit: int | None = None) -> Cursor[tuple[K, V]]:
@@ -159,6 +160,9 @@ class Documents(Store[str, Any]):
     distinct = query(_documents.Documents.distinct)
     group = query(_documents.Documents.group)
     explain = threaded(_documents.Documents.explain)
+    find_one = threaded(_documents.Documents.find_one)
+    update_one = threaded(_documents.Documents.update_one)
+    count_by = threaded(_documents.Documents.count_by)
     count_where = threaded(_documents.Documents.count_where)
     update_where = threaded(_documents.Documents.update_where)
     delete_where = threaded(_documents.Documents.delete_where)

@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 
 from ._native import Cancellation
+from ._warnings import DEFERRED, show
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -56,6 +57,8 @@ class Runner:
         finished, cancellation = loop.create_future(), made or Cancellation()
         results: list[T] = []
         errors: list[BaseException] = []
+        deferred: list[tuple[int, str, str]] = []
+        context.run(DEFERRED.set, deferred)
 
         def job() -> None:
             try:
@@ -73,6 +76,8 @@ class Runner:
             if cancellable:
                 cancellation.cancel()
             raise
+        for warning in deferred:
+            show(*warning)
         if errors:
             raise errors.pop()
         return results.pop()

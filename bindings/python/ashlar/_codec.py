@@ -27,14 +27,22 @@ def common_form(value: Any) -> Any:
         return value.value
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    if is_instance(value, "pydantic.main", "BaseModel"):
+        return value.model_dump() if hasattr(value, "model_dump") else value.dict()
+    if isinstance(value, (set, frozenset)):
+        try:
+            return sorted(value)
+        except TypeError:
+            return sorted(value, key=repr)
     return value.tolist() if is_instance(value, "numpy", "ndarray") else value
 
 
 def encode_common(value: Any) -> Any:
     """An `encode` hook for common types. They are read back in their stored form.
 
-    Dates and times become ISO 8601 text, Decimal and UUID text, a dataclass a dict, an Enum its
-    value, and a numpy array a list. For Decimal as a number, pass exact_decimals=True to open().
+    Dates and times become ISO 8601 text, Decimal and UUID text, a dataclass or pydantic model a
+    dict, an Enum its value, a set a sorted list, and a numpy array a list. For Decimal as a
+    number, pass exact_decimals=True to open().
     """
     if (form := common_form(value)) is value:
         raise TypeError(f"encode_common() does not convert {type_name(value)}")
@@ -60,6 +68,9 @@ def advice_for(value: Any) -> str:
     if is_instance(value, "decimal", "Decimal"):
         return ("pass exact_decimals=True to connect() or open(), or for text "
                 "encode=ashlar.encode_common")
+    if isinstance(value, datetime.datetime):
+        return ("give it a time zone, as datetime.now(timezone.utc) does, or pass "
+                "encode=ashlar.encode_common to connect() or open()")
     if common_form(value) is not value:
         return "convert it, or pass encode=ashlar.encode_common to connect() or open()"
     if isinstance(value, (bytes, bytearray, memoryview)) or is_instance(value, "array", "array"):
@@ -103,6 +114,9 @@ def substitute(value: Any, hook: EncodeHook | None, path: list[str | int], is_fi
     if is_instance(value, "numpy", "generic") and value.dtype.kind in "biuf":
         return float(value) if value.dtype.kind == "f" else value.item()
     if hook is None:
+        if isinstance(value, datetime.datetime) and value.tzinfo and value.utcoffset() is not None:
+            in_utc = value.astimezone(datetime.timezone.utc).isoformat(timespec="milliseconds")
+            return in_utc.replace("+00:00", "Z")  # as JavaScript writes it
         raise refusal(value, path, advice_for(value))
     try:
         replacement = hook(value)

@@ -25,7 +25,6 @@ from ._warnings import ConnectWarning, PathWarning, warn
 T = TypeVar("T")
 
 LOCK_POLL_SECONDS = 0.02
-INDEX_POLL_SECONDS = 0.02
 PASSWORD_IN_URL = re.compile(rb"://[^:]*:.+@|[?&]password=", re.DOTALL)
 
 
@@ -139,10 +138,6 @@ def owner_kind() -> str:
     return "thread" if current_task() is None else "task"
 
 
-def as_text(key: Key) -> str:
-    return key if isinstance(key, str) else str(key, "utf-8", "surrogateescape")
-
-
 class Database(Documents):
     """A database from ashlar.open() or ashlar.connect(). Any number of threads may share it."""
 
@@ -217,11 +212,13 @@ class Database(Documents):
         self._require_no_transaction()
         conflicts = 0
         while True:
+            attempt = self._begin_after(self._attempt_number(conflicts, retries), isolation, False,
+                                        durability, timeout)
             try:
-                with self._begin_after(self._attempt_number(conflicts, retries), isolation, False,
-                                       durability, timeout) as attempt:
+                with attempt:
                     return body(attempt)
-            except ConflictError:
+            except ConflictError as error:
+                attempt._explain_conflict(str(error))
                 if conflicts >= retries:
                     raise
             conflicts += 1
@@ -303,23 +300,8 @@ class Database(Documents):
         With `exist_ok`, an index that has this name and this definition already is kept.
         """
         self._require_no_transaction()
-        definition = (as_text(prefix), list(ordered_paths(fields)), bool(unique), bool(sparse),
-                      as_text(self._text(where)), collation)
-        try:
-            self._create_index(name, *definition, wait)
-            return
-        except InvalidArgumentError:
-            if not exist_ok or (found := self._index(name)) is None or definition != (
-                    found.prefix, found.fields, found.unique, found.sparse, found.where,
-                    found.collation):
-                raise
-        while wait and (found := self._index(name)) and found.state == "building":
-            time.sleep(INDEX_POLL_SECONDS)
-        if wait and not (found and found.state == "ready"):
-            self._rebuild_index(name)
-
-    def _index(self, name: str) -> IndexInfo | None:
-        return next((index for index in self.indexes() if index.name == name), None)
+        self._create_index(name, prefix, ordered_paths(fields), unique, sparse, self._text(where),
+                           collation, wait, exist_ok)
 
     def drop_index(self, name: str) -> None:
         self._require_no_transaction()

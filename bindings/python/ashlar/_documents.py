@@ -1,68 +1,55 @@
 """Queries and partial updates of JSON values."""
 from __future__ import annotations
 
+import collections
 import functools
-import re
-import warnings
 from collections.abc import Callable, Mapping
-from typing import Any, NamedTuple
+from typing import Any
 
 from ._errors import InvalidArgumentError
 from ._native import Cursor
-from ._records import Explanation
+from ._records import Explanation, Pair
 from ._store import Store
-from ._types import Direction, Fields, Filter, Key, Order
+from ._types import Direction, Duration, Fields, Filter, Key, Order
 
 # Aggregate::Kind in ashlar/query.h.
 COUNT, SUM, AVERAGE, MINIMUM, MAXIMUM = range(5)
 SIGNS: dict[Direction, str] = {1: "", "asc": "", -1: "-", "desc": "-"}
-# A JSON object, or a field and an operator. A prefix such as "year=2024/" ends with a separator.
-LOOKS_LIKE_FILTER = re.compile(
-    r'\s*(\{\s*"|(not |\()*[\w$.\[\]-]+'
-    r"(\s*[!<>=]| (not )?(in ?\(|between |exists|is |contains |matches |starts with |i?like )))"
-    r"(?!.*[:/=]$)")
-
-
-class Query(NamedTuple):
-    """The order of the fields is known to native/queries.cc."""
-
-    prefix: Key
-    where: Key
-    sort: tuple[str, ...] = ()
-    limit: int | None = None
-    skip: int = 0
-    fields: tuple[str, ...] = ()
-    without: tuple[str, ...] = ()
-    after: str = ""
-    plan: str = ""
-    collation: str = ""
-    upsert: bool = False
-    upsert_key: Key = ""
 
 
 def paths(fields: Fields | None) -> tuple[str, ...]:
+    if fields is None or isinstance(fields, str):
+        return () if fields is None else (fields,)
     if isinstance(fields, Mapping):
         raise TypeError("fields are a str or a list of str, not a dict")
-    return (fields,) if isinstance(fields, str) else tuple(fields or ())
+    return tuple(fields or ())
+
+
+def signed(path: str, direction: Direction) -> str:
+    if direction not in SIGNS:
+        raise InvalidArgumentError(f"the direction of {path!r} must be 1, -1, 'asc' or 'desc'")
+    return SIGNS[direction] + path
 
 
 def ordered_paths(order: Order | None) -> tuple[str, ...]:
     """Returns paths with a leading minus sign for descending order."""
-    def signed(path: str, direction: Direction) -> str:
-        if direction not in SIGNS:
-            raise InvalidArgumentError(f"the direction of {path!r} must be 1, -1, 'asc' or 'desc'")
-        return SIGNS[direction] + path
-
-    if isinstance(order, str):
-        return (order,)
+    if order is None or isinstance(order, str):
+        return () if order is None else (order,)
     fields = order.items() if isinstance(order, Mapping) else order or ()
     return tuple(signed(*field) if isinstance(field, tuple) else field for field in fields)
 
 
-def uses_batches(query: Query, in_batches: bool, job: str | None, progress: object) -> bool:
+def hashable(value: Any) -> Any:
+    if isinstance(value, dict):
+        return tuple((name, hashable(value[name])) for name in sorted(value))
+    return tuple(map(hashable, value)) if isinstance(value, list) else value
+
+
+def uses_batches(query: tuple[Any, ...], in_batches: bool, job: str | None,
+                 progress: object) -> bool:
     if not in_batches and (job is not None or progress is not None):
         raise InvalidArgumentError("job and progress need in_batches=True")
-    if in_batches and query != Query(query.prefix, query.where):
+    if in_batches and query[2:] != ((), None, False, ""):
         raise InvalidArgumentError("in_batches takes no sort, limit or upsert")
     if job == "":
         raise InvalidArgumentError("the job's name is empty")
@@ -87,19 +74,18 @@ class Documents(Store[str, Any]):
             return ""
         if isinstance(argument, str):
             return argument
-        if isinstance(argument, Mapping):
+        if isinstance(argument, (dict, Mapping)):
             return (self._encode_filter if is_filter else self._encode)(dict(argument))
         raise TypeError(f"expected str or dict, not {type(argument).__name__}")
 
-    def _query(self, prefix: Key | Filter, where: Filter | None, **options: Any) -> Query:
-        if where is None and isinstance(prefix, str) and LOOKS_LIKE_FILTER.match(prefix):
-            warnings.warn(f"{prefix!r} is taken as a key prefix. If it is a filter, pass it as "
-                          "where=...; if not, add where={}", stacklevel=3)
-        if not isinstance(prefix, Mapping):
-            return Query(prefix, self._text(where), **options)
-        if where is not None:
-            raise TypeError("a query takes one filter, after the key prefix")
-        return Query("", self._text(prefix), **options)
+    def _query(self, prefix: Key | Filter, where: Filter | None, sort: Order | None = None,
+               limit: int | None = None, *others: object) -> tuple[Any, ...]:
+        """The others are upsert, upsert_key, fields, without, skip, after, plan and collation."""
+        if not isinstance(prefix, str) and isinstance(prefix, Mapping):
+            if where is not None:
+                raise TypeError("a query takes one filter, after the key prefix")
+            prefix, where = "", prefix
+        return prefix, self._text(where), ordered_paths(sort), limit, *others
 
     def find(self, prefix: Key | Filter = "", where: Filter | None = None, *,
              sort: Order | None = None, limit: int | None = None, skip: int = 0,
@@ -111,21 +97,39 @@ class Documents(Store[str, Any]):
         locale for it. `fields` and `without` select parts of documents. `after` takes an earlier
         cursor's resume_token().
         """
-        return self._find(self._query(
-            prefix, where, sort=ordered_paths(sort), limit=limit, skip=skip, fields=paths(fields),
-            without=paths(without), after=after or "", plan=plan, collation=collation))
+        return self._find(self._query(prefix, where, sort, limit, False, "", paths(fields),
+                                      paths(without), skip, after or "", plan, collation))
+
+    def find_one(self, prefix: Key | Filter = "", where: Filter | None = None, *,
+                 sort: Order | None = None, fields: Fields | None = None,
+                 without: Fields | None = None) -> Pair | None:
+        """Return the first pair of find(), which has `key` and `value`, or None."""
+        found = self._find_one(
+            self._query(prefix, where, sort, None, False, "", paths(fields), paths(without)))
+        return None if found is None else Pair(*found)
 
     def explain(self, prefix: Key | Filter = "", where: Filter | None = None, *,
                 sort: Order | None = None, limit: int | None = None, skip: int = 0,
                 plan: str = "", collation: str = "") -> Explanation:
         """Run find() to its end, and describe the plan."""
         return Explanation(*self._explain(self._query(
-            prefix, where, sort=ordered_paths(sort), limit=limit, skip=skip, plan=plan,
-            collation=collation)))
+            prefix, where, sort, limit, False, "", (), (), skip, "", plan, collation)))
 
     def count_where(self, prefix: Key | Filter = "", where: Filter | None = None) -> int:
         """Return the number of documents that match."""
         return self._count_where(self._query(prefix, where))
+
+    def count_by(self, prefix: Key, field: str,
+                 where: Filter | None = None) -> collections.Counter[Any]:
+        """Count the documents for each value of a field, or each element of its arrays.
+
+        Documents without the field count under None. Inner lists and dicts become tuples.
+        """
+        counts: collections.Counter[Any] = collections.Counter()
+        for value, count in self._count_by(self._query(prefix, where), field):
+            value = value if isinstance(value, str) else hashable(value)
+            counts[value] = counts.get(value, 0) + count  # in Python, True is 1
+        return counts
 
     def distinct(self, prefix: Key, field: str, where: Filter | None = None) -> Cursor[Any]:
         """Iterate over the different values of a field, in order."""
@@ -152,12 +156,19 @@ class Documents(Store[str, Any]):
         interruption the same call resumes. A `job` with a name is remembered, and never runs twice.
         `progress` gets the number changed so far; an exception from it stops the job.
         """
-        query = self._changing_query(prefix, where, sort, limit)._replace(
-            upsert=upsert, upsert_key=upsert_key)
+        query = self._changing_query(prefix, where, sort, limit, upsert, upsert_key)
         text = self._text(update, is_filter=False)
         if uses_batches(query, in_batches, job, progress):
             return self._change_in_batches(query, text, job or "", progress)
         return self._update_where(query, text)
+
+    def update_one(self, prefix: Key, where: Filter, update: str | Mapping[str, Any], *,
+                   sort: Order | None = None, upsert: bool = False,
+                   upsert_key: Key = "") -> Pair | None:
+        """Change the first match atomically, and return its new pair, or None."""
+        query = self._changing_query(prefix, where, sort, None, upsert, upsert_key)
+        found = self._update_one(query, self._text(update, is_filter=False))
+        return None if found is None else Pair(*found)
 
     def delete_where(self, prefix: Key, where: Filter, *, sort: Order | None = None,
                      limit: int | None = None, in_batches: bool = False, job: str | None = None,
@@ -172,18 +183,20 @@ class Documents(Store[str, Any]):
         return self._delete_where(query)
 
     def _changing_query(self, prefix: Key, where: Filter | None, sort: Order | None,
-                        limit: int | None) -> Query:
+                        limit: int | None, upsert: bool = False,
+                        upsert_key: Key = "") -> tuple[Any, ...]:
         if where is None:
             raise TypeError("a filter is required; {} matches every document")
-        return self._query(prefix, where, sort=ordered_paths(sort), limit=limit)
+        return self._query(prefix, where, sort, limit, upsert, upsert_key)
 
     def get_path(self, key: Key, path: str, default: Any = None) -> Any:
         """Return the part of a document at a path such as "address.city", or `default`."""
         return self._get_path(key, path, default)
 
-    def patch(self, key: Key, update: str | Mapping[str, Any], *, upsert: bool = False) -> None:
+    def patch(self, key: Key, update: str | Mapping[str, Any], *, upsert: bool = False,
+              ttl: Duration | None = None) -> None:
         """Change one document atomically, with an `update` as for update_where().
 
-        With `upsert`, an absent key counts as {}.
+        With `upsert`, an absent key counts as {}, and gets the `ttl`.
         """
-        self._patch(key, self._text(update, is_filter=False), upsert)
+        self._patch(key, self._text(update, is_filter=False), upsert, ttl)

@@ -35,6 +35,8 @@ class ConflictError(Error):
 class DuplicateError(Error):
     """A unique index already has these values. Nothing was written."""
 
+    index: str = ""  # its name; empty if an upsert's key was taken
+
 
 class AbortedError(Error):
     """The transaction exceeded its timeout, or the iterator was interrupted earlier."""

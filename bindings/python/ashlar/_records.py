@@ -1,9 +1,14 @@
 """What calls report."""
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 
 EPOCH = datetime.fromtimestamp(0, timezone.utc)
+
+
+class Pair(NamedTuple):
+    key: str
+    value: Any
 
 
 @dataclass(frozen=True)

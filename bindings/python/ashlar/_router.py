@@ -1,7 +1,6 @@
 """Decides which transaction, if any, a call on a database joins."""
 from __future__ import annotations
 
-import contextvars
 import functools
 import sys
 import threading
@@ -10,14 +9,11 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from ._transactions import BoundTransaction, Transaction
+from ._warnings import SURROUNDING
 
 if TYPE_CHECKING:
     from asyncio import Task
 
-# The transactions that were begun in this context, each with its database's router. Child tasks
-# and asyncio.to_thread() inherit them. They decide only about warnings.
-Entries = tuple[tuple["weakref.ref[Router]", "weakref.ref[Transaction]"], ...]
-SURROUNDING: contextvars.ContextVar[Entries] = contextvars.ContextVar("ashlar", default=())
 MAXIMUM_SURROUNDING = 8
 
 

@@ -2,11 +2,11 @@
 from __future__ import annotations
 
 import enum
-import operator
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta
-from typing import Any, Final, Generic, TypeVar, overload
+from typing import Any, Final, Generic, TypeVar, cast, overload
 
+from ._errors import WrongTypeError
 from ._native import Cursor, Handle
 from ._types import Durability, Duration, Key
 
@@ -75,6 +75,19 @@ class Store(Handle[K, V]):
     def __reversed__(self) -> Cursor[K]:
         return self._prefix(b"", True, None, True)
 
+    def add(self, prefix: Key, value: V, ttl: Duration | None = None) -> K:
+        """Store the value under the prefix and a new_id(), and return that key."""
+        key = self._new_key(prefix)
+        self.set(cast(Key, key), value, ttl)
+        return key
+
+    def insert(self, key: Key, value: V, ttl: Duration | None = None) -> bool:
+        """Store the value only if the key is new, and return whether it was."""
+        try:
+            return self._compare_and_set(key, None, self._encode(value), ttl)
+        except WrongTypeError:
+            return False
+
     def count(self, prefix: Key = "") -> int:
         """Return the number of keys with the prefix. Like len(), it scans them."""
         return self._count(prefix)
@@ -85,13 +98,16 @@ class Store(Handle[K, V]):
 
     def items(self, prefix: Key = "", *, reverse: bool = False,
               limit: int | None = None) -> Cursor[tuple[K, V]]:
-        """Iterate over the pairs whose key has the prefix, as of this call."""
+        """Iterate over the pairs whose key has the prefix, as of this call.
+
+        In a transaction, the loop also sees what the transaction writes ahead of it.
+        """
         return self._prefix(prefix, reverse, limit, False)
 
     def values(self, prefix: Key = "", *, reverse: bool = False,
-               limit: int | None = None) -> Iterator[V]:
+               limit: int | None = None) -> Cursor[V]:
         """Iterate over the values of items()."""
-        return map(operator.itemgetter(1), self.items(prefix, reverse=reverse, limit=limit))
+        return self._values(prefix, reverse, limit, False)
 
     def range(self, start: Key | None = None, stop: Key | None = None, *, reverse: bool = False,
               limit: int | None = None) -> Cursor[tuple[K, V]]:

@@ -176,11 +176,14 @@ class Database(Documents):
         while True:
             start = time.monotonic()
             self._transacting_tasks += 1
+            transaction = None
             try:
                 async with self._begin_after(self._blocking._attempt_number(conflicts, retries),
                                              isolation, False, durability, timeout) as transaction:
                     return await body(transaction)
-            except ConflictError:
+            except ConflictError as error:
+                if transaction is not None:
+                    transaction._blocking._explain_conflict(str(error))
                 if conflicts >= retries:
                     raise
                 conflicts += 1

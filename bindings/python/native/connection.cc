@@ -132,6 +132,7 @@ Dependent::~Dependent() {
 
 OpenTransaction::~OpenTransaction() {
   set_needs_routing(false);
+  set_watched(false);
   report_lost_writes();
   if (!is_inherited()) {
     discarded_.clear();

@@ -19,6 +19,7 @@
 #include "ashlar/database.h"
 #include "cancellation.h"
 #include "python.h"
+#include "usage.h"
 
 namespace ashlar::python {
 
@@ -123,6 +124,11 @@ class OpenTransaction final : public Dependent {
     if (access == Access::kWrite && !read_only) has_unreported_writes_ = true;
     if (needs_routing_ && !is_bound) set_needs_routing(false);
   }
+  // While a transaction may write, the keys that its context writes elsewhere are recorded.
+  void set_watched(bool is_watched) {
+    watched_count += static_cast<int>(is_watched) - static_cast<int>(is_watched_);
+    is_watched_ = is_watched;
+  }
   // Destroys a cursor of this transaction; later, if a call is using the transaction now.
   void discard(std::unique_ptr<Resource> cursor);
 
@@ -131,6 +137,8 @@ class OpenTransaction final : public Dependent {
   bool is_bound = false;  // it comes from begin_transaction()
   bool was_used = false;
   bool has_ended = false;
+  std::vector<std::string> outside_writes;
+  static inline int watched_count = 0;
 
  private:
   friend class Call;
@@ -138,6 +146,7 @@ class OpenTransaction final : public Dependent {
   void report_lost_writes();
 
   bool needs_routing_ = false;
+  bool is_watched_ = false;
   bool has_unreported_writes_ = false;
   std::mutex turn_;            // taken without the GIL
   std::atomic<int> calls_{0};  // that hold or wait for turn_
@@ -161,13 +170,15 @@ class Call {
   static auto run(const Scope& scope, Work&& work, bool keeps_gil = false) {
     Call call(scope);
     call.check_entry();
-    auto result = [&] {
-      const Inside inside(call, keeps_gil);
-      const CallScope waits(keep_waiting, time_of_queueing());
-      return work();
-    }();
-    call.finish();
-    return result;
+    return showing_warnings([&] {
+      auto result = [&] {
+        const Inside inside(call, keeps_gil);
+        const CallScope waits(keep_waiting, time_of_queueing());
+        return work();
+      }();
+      call.finish();
+      return result;
+    });
   }
 
   // Destroys an engine object that no other call can use. It raises no exception.

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <cmath>
 
+#include "ashlar/query.h"
 #include "json.h"
+#include "usage.h"
 
 namespace ashlar::python {
 namespace {
@@ -69,9 +71,7 @@ std::vector<std::string> to_strings(PyObject* list) {
 
 std::vector<IndexField> to_fields(PyObject* list) {
   std::vector<IndexField> fields;
-  for (const std::string& path : to_strings(list)) {
-    fields.push_back(path.starts_with('-') ? descending(path.substr(1)) : IndexField(path));
-  }
+  for (std::string& path : to_strings(list)) fields.push_back(signed_field(std::move(path)));
   return fields;
 }
 
@@ -91,6 +91,12 @@ std::chrono::milliseconds to_duration(PyObject* duration, const char* name) {
          std::string(name) + " must be positive and at most 1e11 seconds, or None for no limit");
   }
   return std::chrono::milliseconds(static_cast<int64_t>(std::ceil(seconds * 1000)));
+}
+
+std::chrono::milliseconds to_ttl(PyObject* ttl) {
+  const std::chrono::milliseconds duration = to_duration(ttl, "ttl");
+  if (duration.count() != 0) check_duration(duration);
+  return duration;
 }
 
 std::optional<Durability> to_durability(PyObject* durability) {

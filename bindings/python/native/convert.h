@@ -65,12 +65,12 @@ class Buffer {
 // Each takes what Bytes::of_key() takes, or a list of such.
 std::string to_string(PyObject* text);
 std::vector<std::string> to_strings(PyObject* list);
-// A leading minus sign means descending order.
 std::vector<IndexField> to_fields(PyObject* list);
 // A natural number; None is UINT64_MAX.
 uint64_t to_count(PyObject* count, const char* name);
 // Positive seconds or a timedelta, rounded up; null or None is zero.
 std::chrono::milliseconds to_duration(PyObject* duration, const char* name);
+std::chrono::milliseconds to_ttl(PyObject* ttl);
 // "disk" or "process"; null or None is nullopt.
 std::optional<Durability> to_durability(PyObject* durability);
 

@@ -167,6 +167,7 @@ Ref begin_transaction(PyObject* self, PyObject* arguments) {
   begun->read_only = options.read_only;
   begun->is_bound = binds != 0;
   begun->set_needs_routing(!options.read_only);
+  begun->set_watched(!options.read_only);
   const auto begin = [&] {
     begun->transaction =
         std::make_unique<Transaction>(connection.database->begin_after(conflicts, options));
@@ -206,6 +207,7 @@ Ref end_transaction(PyObject* self, PyObject* arguments) {
   const auto note_end = [&] {
     handle.transaction->has_ended = true;
     handle.transaction->set_needs_routing(false);
+    handle.transaction->set_watched(false);
   };
   // Closing the database has rolled it back already.
   if (commits != 0 || (handle.connection->is_open() && !handle.transaction->is_inherited())) {
@@ -233,6 +235,14 @@ Ref has_ended(PyObject* self, PyObject*) {
   if (transaction == nullptr || transaction->has_ended) return Ref::boolean(true);
   // A child's calls on the database must not join a transaction of its parent.
   return Ref::boolean(transaction->is_inherited() && transaction->connection().survives_fork());
+}
+
+Ref explain_conflict(PyObject* self, PyObject* message) {
+  const auto& transaction = handle_of(self).transaction;
+  if (transaction == nullptr) fail(PyExc_TypeError, "the object is not a transaction");
+  if (const auto warning = check_conflict(to_string(message), transaction->outside_writes))
+    show(*warning);
+  return Ref::none();
 }
 
 Ref was_used(PyObject* self, PyObject*) {
@@ -263,6 +273,28 @@ std::shared_ptr<OpenTransaction> Handle::ask_router(Access access) const {
   return handle_of(chosen.get()).transaction;
 }
 
+void Handle::note_write(const OpenTransaction* writer, std::string_view key) {
+  constexpr std::size_t kMaximumKeys = 1000;
+  const Ref entries = surrounding_transactions();
+  for (Py_ssize_t at = 0; at < PyTuple_Size(entries.get()); ++at) {
+    const Ref handle(PyObject_CallNoArgs(PyTuple_GetItem(PyTuple_GetItem(entries.get(), at), 1)));
+    OpenTransaction* const other =
+        handle.get() == Py_None ? nullptr : handle_of(handle.get()).transaction.get();
+    if (other != nullptr && other != writer && !other->has_ended &&
+        other->outside_writes.size() < kMaximumKeys)
+      other->outside_writes.emplace_back(key);
+  }
+}
+
+std::chrono::milliseconds options_for(const Transaction& /*target*/, const WriteOptions& options) {
+  if (options.durability) {
+    WarningScope::current()->warnings().push_back(
+        {Warning::Kind::kArgument, "a write in a transaction has no durability of its own",
+         "pass it where the transaction begins"});
+  }
+  return options.ttl;
+}
+
 Ref make_handle_type() {
   static Methods methods = {
       {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, nullptr},
@@ -276,6 +308,7 @@ Ref make_handle_type() {
       method<begin_transaction>("_begin"),
       method<pause_after>("_pause_after"),
       method<end_transaction>("_end"),
+      method<explain_conflict>("_explain_conflict", METH_O),
       method<was_used>("_was_used", METH_NOARGS),
       method<take_unreported_writes>("_take_unreported_writes", METH_NOARGS),
       method<has_ended>("_has_ended", METH_NOARGS),

@@ -17,6 +17,10 @@ Ref cursor_next(PyObject* self) {
   return CursorObject::of(self)->next();
 }
 
+int cursor_bool(PyObject* self) {
+  return CursorObject::of(self)->has_rows() ? 1 : 0;
+}
+
 Ref cursor_resume_token(PyObject* self, PyObject*) {
   return CursorObject::of(self)->resume_token();
 }
@@ -80,6 +84,7 @@ Ref Iteration::next() {
   if (shape_ == Shape::kKeys) return make_key(first);
   if (shape_ == Shape::kValues) return make_value(first, {}, codec_);
   Ref value = make_value(rows_.take(), first, codec_);
+  if (shape_ == Shape::kEntryValues) return value;
   return make_pair(make_key(first), std::move(value));
 }
 
@@ -120,7 +125,7 @@ bool Iteration::refill() {
   }
   check(failure_);
   // The next result of a query may be far away, and a transaction may yet write to the next key.
-  const bool reads_ahead = (shape_ == Shape::kEntries || shape_ == Shape::kKeys) &&
+  const bool reads_ahead = shape_ != Shape::kDocuments && shape_ != Shape::kValues &&
                            (!scope_.transaction || scope_.transaction->read_only);
   if (reads_ahead) rows_to_read_ = std::min(2 * rows_to_read_, kMaximumRowsAhead);
   is_finished_ = rows_.is_used_up();
@@ -168,6 +173,7 @@ Ref make_cursor_type() {
   };
   PyType_Slot slots[] = {
       slot<cursor_next>(Py_tp_iternext),
+      slot<cursor_bool>(Py_nb_bool),
       {Py_tp_iter, reinterpret_cast<void*>(&PyObject_SelfIter)},
       {Py_tp_dealloc, reinterpret_cast<void*>(&CursorObject::destroy)},
       {Py_tp_methods, methods},

@@ -12,10 +12,11 @@ namespace ashlar::python {
 
 // What an iterator yields.
 enum class Shape : unsigned char {
-  kEntries,    // (key, value)
-  kKeys,       // key
-  kDocuments,  // (key, value) of a query
-  kValues,     // a query's JSON value
+  kEntries,      // (key, value)
+  kKeys,         // key
+  kEntryValues,  // value
+  kDocuments,    // (key, value) of a query
+  kValues,       // a query's JSON value
 };
 
 // Keys and values that were copied out of the engine [PY-1], as a queue of byte strings.
@@ -97,10 +98,13 @@ class Iteration final : public Dependent {
     check(run(scope_, [&](auto& target) {
       auto range = open(target);
       Status status = range.status();
+      has_rows_ = range.begin() != range.end();
       source_ = std::make_unique<RangeSource<decltype(range)>>(std::move(range));
       return status;
     }));
   }
+  // Whether it has or had any.
+  bool has_rows() const { return has_rows_; }
   // Returns no reference at the end.
   Ref next();
   Ref resume_token();
@@ -124,6 +128,7 @@ class Iteration final : public Dependent {
   Ref last_pair_;
   Status failure_;
   std::string last_token_;
+  bool has_rows_ = false;
   bool is_running_ = false;
   bool is_finished_ = false;
 };

@@ -1,7 +1,14 @@
+#include <algorithm>
 #include <array>
+#include <bit>
 #include <charconv>
+#include <cstring>
 
 #include "json.h"
+
+#if defined(__SSE2__)
+#include <emmintrin.h>
+#endif
 
 namespace ashlar::python {
 namespace {
@@ -198,6 +205,21 @@ class Decoder {
     const char* const start = at_;
     const char* at = start;
     unsigned seen = 0;
+#if defined(__SSE2__)
+    while (end_ - at >= static_cast<std::ptrdiff_t>(sizeof(__m128i))) {
+      __m128i bytes;
+      std::memcpy(&bytes, at, sizeof bytes);
+      const __m128i ends =
+          _mm_or_si128(_mm_cmpeq_epi8(_mm_min_epu8(bytes, _mm_set1_epi8(0x1f)), bytes),
+                       _mm_or_si128(_mm_cmpeq_epi8(bytes, _mm_set1_epi8('"')),
+                                    _mm_cmpeq_epi8(bytes, _mm_set1_epi8('\\'))));
+      const int plain =
+          std::countr_zero(static_cast<unsigned>(_mm_movemask_epi8(ends)) | 1U << sizeof bytes);
+      if ((_mm_movemask_epi8(bytes) & ((1 << plain) - 1)) != 0) seen = 0x80;
+      at += plain;
+      if (plain != sizeof bytes) break;
+    }
+#endif
     for (; at != end_; ++at) {
       const auto byte = static_cast<unsigned char>(*at);
       if (byte == '"' || byte == '\\' || byte < 0x20) break;
@@ -220,7 +242,8 @@ class Decoder {
 
   void append(std::string_view run, bool is_ascii, std::wstring* characters) const {
     if (is_ascii) {
-      for (const char byte : run) *characters += static_cast<unsigned char>(byte);
+      characters->resize(characters->size() + run.size());
+      std::copy_backward(run.begin(), run.end(), characters->end());
       return;
     }
     const Ref string = from_utf8(run);

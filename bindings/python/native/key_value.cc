@@ -7,22 +7,14 @@
 namespace ashlar::python {
 namespace {
 
-constexpr uint64_t kKeysBetweenPolls = 1024;
 // The year 2262, where std::chrono::system_clock ends.
 constexpr double kLatestExpirySeconds = 9.2e9;
-
-// A Database takes WriteOptions where a Transaction takes only the TTL.
-WriteOptions options_for(const Database&, const WriteOptions& options) {
-  return options;
-}
-std::chrono::milliseconds options_for(const Transaction&, const WriteOptions& options) {
-  return options.ttl;
-}
 
 Status delete_key(Database& database, std::string_view key, const WriteOptions& options) {
   return database.del(key, options);
 }
-Status delete_key(Transaction& transaction, std::string_view key, const WriteOptions&) {
+Status delete_key(Transaction& transaction, std::string_view key, const WriteOptions& options) {
+  options_for(transaction, options);
   return transaction.del(key);
 }
 
@@ -41,9 +33,8 @@ void write_value(const Handle& handle, PyObject* key_object, PyObject* value,
                  const WriteOptions& options) {
   const Bytes key = Bytes::of_key(key_object);
   const auto write = [&](std::string_view bytes) {
-    check(run_briefly(handle.scope(Access::kWrite), [&](auto& to) {
-      return to.set(key.view(), bytes, options_for(to, options));
-    }));
+    check(handle.write_briefly(
+        key.view(), [&](auto& to) { return to.set(key.view(), bytes, options_for(to, options)); }));
   };
   if (handle.codec.raw) return write(Bytes::of_value(value).view());
   Buffer json;
@@ -53,8 +44,8 @@ void write_value(const Handle& handle, PyObject* key_object, PyObject* value,
 
 void remove_key(const Handle& handle, PyObject* key_object, const WriteOptions& options) {
   const Bytes key = Bytes::of_key(key_object);
-  check(run_briefly(handle.scope(Access::kWrite),
-                    [&](auto& from) { return delete_key(from, key.view(), options); }));
+  check(handle.write_briefly(key.view(),
+                             [&](auto& from) { return delete_key(from, key.view(), options); }));
 }
 
 int contains(PyObject* self, PyObject* key_object) {
@@ -74,7 +65,7 @@ Ref get(PyObject* self, PyObject* const* arguments, Py_ssize_t count, PyObject* 
 Ref set(PyObject* self, PyObject* const* arguments, Py_ssize_t count, PyObject* keywords) {
   static constexpr Signature<4> kSignature{"set", 2, {"key", "value", "ttl", "durability"}};
   const auto [key, value, ttl, durability] = kSignature.match(arguments, count, keywords);
-  write_value(handle_of(self), key, value, {to_durability(durability), to_duration(ttl, "ttl")});
+  write_value(handle_of(self), key, value, {to_durability(durability), to_ttl(ttl)});
   return Ref::none();
 }
 
@@ -155,7 +146,7 @@ void add_write(PyObject* write, Batch* batch) {
   if (!PyTuple_Check(write)) fail(PyExc_TypeError, "a write must be a tuple");
   parse(write, "iOOO", &operation, &key, &value, &ttl);
   if (operation == static_cast<int>(Batch::Operation::kSet)) {
-    batch->set(Bytes::of_key(key).view(), Bytes::of_value(value).view(), to_duration(ttl, "ttl"));
+    batch->set(Bytes::of_key(key).view(), Bytes::of_value(value).view(), to_ttl(ttl));
   } else if (operation == static_cast<int>(Batch::Operation::kDelete)) {
     batch->del(Bytes::of_key(key).view());
   } else {
@@ -171,7 +162,13 @@ Ref write_batch(PyObject* self, PyObject* arguments) {
   for (Py_ssize_t i = 0; i < PyTuple_Size(writes); ++i) {
     add_write(PyTuple_GetItem(writes, i), &batch);
   }
-  check(run(handle_of(self).scope(Access::kWrite),
+  std::string_view last_key;
+  if (OpenTransaction::watched_count > 0) {
+    const OpenTransaction* const writer = handle_of(self).transaction.get();
+    batch.for_each_write(
+        [&](const Batch::Write& each) { Handle::note_write(writer, last_key = each.key); });
+  }
+  check(run(handle_of(self).scope(Access::kWrite, last_key),
             [&](auto& to) { return to.write(batch, options_for(to, options)); }));
   return Ref::none();
 }
@@ -181,11 +178,10 @@ Ref increment(PyObject* self, PyObject* arguments) {
   long long amount;
   parse(arguments, "OLO:increment", &key_object, &amount, &ttl);
   const Bytes key = Bytes::of_key(key_object);
-  const WriteOptions options{.ttl = to_duration(ttl, "ttl")};
-  return Ref(
-      PyLong_FromLongLong(check(run_briefly(handle_of(self).scope(Access::kWrite), [&](auto& in) {
-        return in.increment(key.view(), amount, options_for(in, options));
-      }))));
+  const WriteOptions options{.ttl = to_ttl(ttl)};
+  return Ref(PyLong_FromLongLong(check(handle_of(self).write_briefly(key.view(), [&](auto& in) {
+    return in.increment(key.view(), amount, options_for(in, options));
+  }))));
 }
 
 // Takes stored bytes, and None for an absent key.
@@ -197,8 +193,8 @@ Ref compare_and_set(PyObject* self, PyObject* arguments) {
   };
   const auto expected = optional(expected_object), desired = optional(desired_object);
   const Bytes key = Bytes::of_key(key_object);
-  const WriteOptions options{.ttl = to_duration(ttl, "ttl")};
-  return Ref::boolean(check(run_briefly(handle_of(self).scope(Access::kWrite), [&](auto& in) {
+  const WriteOptions options{.ttl = to_ttl(ttl)};
+  return Ref::boolean(check(handle_of(self).write_briefly(key.view(), [&](auto& in) {
     return in.compare_and_set(key.view(), expected, desired, options_for(in, options));
   })));
 }
@@ -227,8 +223,8 @@ Ref get_collection(PyObject* self, PyObject* key_object) {
 
 Ref persist(PyObject* self, PyObject* key_object) {
   const Bytes key = Bytes::of_key(key_object);
-  check(run_briefly(handle_of(self).scope(Access::kWrite),
-                    [&](auto& in) { return in.persist(key.view()); }));
+  check(
+      handle_of(self).write_briefly(key.view(), [&](auto& in) { return in.persist(key.view()); }));
   return Ref::none();
 }
 
@@ -239,6 +235,7 @@ Ref expire(PyObject* self, PyObject* arguments) {
   parse(arguments, "Odp", &key_object, &timestamp, &is_from_now);
   // Python's clock may be a test's.
   const std::chrono::duration<double> now = std::chrono::system_clock::now().time_since_epoch();
+  if (is_from_now != 0) check_duration(std::chrono::duration<double>(timestamp));
   if (is_from_now != 0) timestamp += now.count();
   if (!(timestamp <= kLatestExpirySeconds)) {
     fail("InvalidArgumentError", "the expiry must be a time before the year 2261");
@@ -246,23 +243,22 @@ Ref expire(PyObject* self, PyObject* arguments) {
   const std::chrono::system_clock::time_point at(std::chrono::ceil<std::chrono::milliseconds>(
       std::chrono::duration<double>(std::max(timestamp, 0.0))));
   const Bytes key = Bytes::of_key(key_object);
-  check(run_briefly(handle_of(self).scope(Access::kWrite),
-                    [&](auto& in) { return in.expire(key.view(), at); }));
+  check(handle_of(self).write_briefly(key.view(),
+                                      [&](auto& in) { return in.expire(key.view(), at); }));
   return Ref::none();
 }
 
-// Database::count() has no progress callback, so Control-C could not end it.
 Ref count_keys(PyObject* self, PyObject* prefix_object) {
   const Bytes prefix = Bytes::of_key(prefix_object);
-  uint64_t count = 0;
-  check(run(handle_of(self).scope(), [&](auto& in) {
-    const KeyRange keys = in.keys(prefix.view());
-    for (auto at = keys.begin(); at != keys.end(); ++at) {
-      if (++count % kKeysBetweenPolls == 0 && !keep_going()) break;
-    }
-    return keys.status();
-  }));
-  return Ref(PyLong_FromUnsignedLongLong(count));
+  return make_number(check(run(handle_of(self).scope(), [&](auto& in) {
+    const CallScope interruptible(keep_going, time_of_queueing());
+    return in.count(prefix.view());
+  })));
+}
+
+Ref new_key(PyObject* self, PyObject* prefix) {
+  const std::string key = to_string(prefix) + new_id();
+  return handle_of(self).codec.raw ? make_bytes(key) : make_str(key);
 }
 
 // Calls open(database, RangeOptions) or open(transaction, reverse, limit).
@@ -287,6 +283,7 @@ Ref scan_range(PyObject* self, PyObject* arguments) {
               [&](auto& in, auto... options) { return in.range(from, to, options...); });
 }
 
+template <Shape Other>
 Ref scan_prefix(PyObject* self, PyObject* arguments) {
   PyObject *prefix_object, *limit;
   int reverse, keys_only;
@@ -296,7 +293,7 @@ Ref scan_prefix(PyObject* self, PyObject* arguments) {
     return scan(self, Shape::kKeys, reverse, limit,
                 [&](auto& in, auto... options) { return in.keys(prefix, options...); });
   }
-  return scan(self, Shape::kEntries, reverse, limit,
+  return scan(self, Other, reverse, limit,
               [&](auto& in, auto... options) { return in.prefix(prefix, options...); });
 }
 
@@ -327,7 +324,9 @@ Methods key_value_methods() {
       method<expire>("_expire"),
       method<count_keys>("_count", METH_O),
       method<scan_range>("_range"),
-      method<scan_prefix>("_prefix"),
+      method<scan_prefix<Shape::kEntries>>("_prefix"),
+      method<scan_prefix<Shape::kEntryValues>>("_values"),
+      method<new_key>("_new_key", METH_O),
   };
 }
 

@@ -42,9 +42,9 @@ Ref with_name(PyObject* self, PyObject* name_object) {
 
 Ref create_index(PyObject* self, PyObject* arguments) {
   PyObject *name_object, *prefix, *fields, *where, *collation;
-  int unique, sparse, wait;
-  parse(arguments, "OOOppOOp", &name_object, &prefix, &fields, &unique, &sparse, &where, &collation,
-        &wait);
+  int unique, sparse, wait, exist_ok;
+  parse(arguments, "OOOppOOpp", &name_object, &prefix, &fields, &unique, &sparse, &where,
+        &collation, &wait, &exist_ok);
   const std::string name = to_string(name_object);
   const IndexOptions options{.prefix = to_string(prefix),
                              .fields = to_fields(fields),
@@ -52,7 +52,8 @@ Ref create_index(PyObject* self, PyObject* arguments) {
                              .sparse = sparse != 0,
                              .where = to_string(where),
                              .collation = to_string(collation),
-                             .wait = wait != 0};
+                             .wait = wait != 0,
+                             .exist_ok = exist_ok != 0};
   check(run_on_database(self,
                         [&](Database& database) { return database.create_index(name, options); }));
   return Ref::none();

@@ -10,12 +10,14 @@ namespace {
 
 Ref make_module() {
   static Methods functions = maintenance_functions();
+  for (const PyMethodDef& function : query_functions()) functions.push_back(function);
   functions.push_back({});
   // The size of -1 declares process-wide state.
   static PyModuleDef definition{
       PyModuleDef_HEAD_INIT, "ashlar._native", nullptr, -1, functions.data(), {}, {}, {}, {}};
   import_errors();
   import_codec();
+  import_warnings();
   watch_threads();
   Finalization::watch();
   Connection::watch_process();

@@ -2,6 +2,8 @@
 
 #include <unistd.h>
 
+#include "ashlar/index.h"
+
 namespace ashlar::python {
 namespace {
 
@@ -57,16 +59,20 @@ void import_errors() {
   errors_module = Ref(PyImport_ImportModule("ashlar._errors")).release();
 }
 
-void fail(const char* class_name, std::string_view message) {
+void fail(const char* class_name, std::string_view message, std::string_view index) {
+  const auto make_text = [](std::string_view text, const char* errors) {
+    return Ref(PyUnicode_DecodeUTF8(text.data(), std::ssize(text), errors));
+  };
   const Ref type(PyObject_GetAttrString(errors_module, class_name));
-  const Ref text(PyUnicode_DecodeUTF8(message.data(), static_cast<Py_ssize_t>(message.size()),
-                                      "backslashreplace"));
-  PyErr_SetObject(type.get(), text.get());
+  const Ref error = call_function(type.get(), make_text(message, "backslashreplace").get());
+  if (!index.empty())
+    check(PyObject_SetAttrString(error.get(), "index", make_text(index, "surrogateescape").get()));
+  PyErr_SetObject(type.get(), error.get());
   throw PythonError();
 }
 
 void fail(const Status& status) {
-  fail(class_name_of(status.code()), status.message());
+  fail(class_name_of(status.code()), status.message(), duplicate_index(status));
 }
 
 void watch_threads() {

@@ -94,7 +94,8 @@ template <typename... Values>
   throw PythonError();
 }
 // Raises the exception of this name in the module ashlar._errors.
-[[noreturn]] void fail(const char* class_name, std::string_view message);
+[[noreturn]] void fail(const char* class_name, std::string_view message,
+                       std::string_view index = {});
 [[noreturn]] void fail(const Status& status);
 // Must be called once before the two above.
 void import_errors();

@@ -8,27 +8,28 @@
 namespace ashlar::python {
 namespace {
 
-// Converted from the tuple _documents.Query.
+// Converted from the result of Documents._query(), which may lack the last members.
 struct Query {
   explicit Query(PyObject* tuple) {
-    PyObject *prefix_object, *where, *sort, *limit, *skip, *fields, *without, *after, *plan;
-    PyObject *collation, *upsert_key;
-    int upsert;
+    PyObject *prefix_object, *where, *sort, *limit, *skip = Py_None, *fields = nullptr,
+                                                    *without = nullptr;
+    PyObject *after = nullptr, *plan = nullptr, *collation = nullptr, *upsert_key = nullptr;
+    int upsert = 0;
     if (!PyTuple_Check(tuple)) fail(PyExc_TypeError, "a query must be a tuple");
-    parse(tuple, "OOOOOOOOOOpO", &prefix_object, &where, &sort, &limit, &skip, &fields, &without,
-          &after, &plan, &collation, &upsert, &upsert_key);
+    parse(tuple, "OOOO|pOOOOOOO", &prefix_object, &where, &sort, &limit, &upsert, &upsert_key,
+          &fields, &without, &skip, &after, &plan, &collation);
     prefix = to_string(prefix_object);
     filter = to_string(where);
     options.sort = to_fields(sort);
     options.limit = to_count(limit, "limit");
-    options.skip = skip == Py_None ? 0 : to_count(skip, "skip");
-    options.fields = to_strings(fields);
-    options.without = to_strings(without);
-    options.after = to_string(after);
-    options.plan = to_string(plan);
-    options.collation = to_string(collation);
     options.upsert = upsert != 0;
-    options.upsert_key = to_string(upsert_key);
+    if (upsert_key != nullptr) options.upsert_key = to_string(upsert_key);
+    if (fields != nullptr) options.fields = to_strings(fields);
+    if (without != nullptr) options.without = to_strings(without);
+    if (skip != Py_None) options.skip = to_count(skip, "skip");
+    if (after != nullptr) options.after = to_string(after);
+    if (plan != nullptr) options.plan = to_string(plan);
+    if (collation != nullptr) options.collation = to_string(collation);
     options.progress = [](uint64_t) { return keep_going(); };
   }
 
@@ -58,6 +59,44 @@ Ref find(PyObject* self, PyObject* tuple) {
   const Query query(tuple);
   return make_iterator(handle_of(self), Shape::kDocuments, [&](auto& in) {
     return in.find(query.prefix, query.filter, query.options);
+  });
+}
+
+// Returns (key, value) or None.
+Ref make_document(PyObject* self, Result<Document> found) {
+  if (found.status().is(StatusCode::kNotFound)) return Ref::none();
+  const auto [key, value] = check(std::move(found));
+  return make_record(make_str(key), make_value(value, key, handle_of(self).codec));
+}
+
+Ref find_one(PyObject* self, PyObject* tuple) {
+  const Query query(tuple);
+  return make_document(self, run(handle_of(self).scope(), [&](auto& in) {
+                         return in.find_one(query.prefix, query.filter, query.options);
+                       }));
+}
+
+Ref update_one(PyObject* self, PyObject* arguments) {
+  PyObject *tuple, *update_object;
+  parse(arguments, "OO", &tuple, &update_object);
+  const Query query(tuple);
+  const std::string update = to_string(update_object);
+  return make_document(self, run(handle_of(self).scope(Access::kWrite), [&](auto& in) {
+                         return in.update_one(query.prefix, query.filter, update, query.options);
+                       }));
+}
+
+// Returns a list of (value, count).
+Ref count_by(PyObject* self, PyObject* arguments) {
+  PyObject *tuple, *field_object;
+  parse(arguments, "OO", &tuple, &field_object);
+  const Query query(tuple);
+  const std::string field = to_string(field_object);
+  const auto counts = check(run(handle_of(self).scope(), [&](auto& in) {
+    return in.count_by(query.prefix, field, query.filter, query.options);
+  }));
+  return make_list(counts, [&](const ValueCount& each) {
+    return make_record(make_value(each.value, {}, handle_of(self).codec), make_number(each.count));
   });
 }
 
@@ -148,22 +187,45 @@ Ref get_path(PyObject* self, PyObject* arguments) {
 }
 
 Ref patch(PyObject* self, PyObject* arguments) {
-  PyObject *key_object, *json;
+  PyObject *key_object, *json, *ttl;
   int upsert;
-  parse(arguments, "OOp", &key_object, &json, &upsert);
+  parse(arguments, "OOpO", &key_object, &json, &upsert, &ttl);
+  const WriteOptions options{.ttl = to_ttl(ttl)};
   const std::string key = to_string(key_object);
   Update update;
   update.operators(to_string(json)).upsert(upsert != 0);
-  check(run_briefly(handle_of(self).scope(Access::kWrite),
-                    [&](auto& in) { return in.update(key, update); }));
+  check(handle_of(self).write_briefly(
+      key, [&](auto& in) { return in.update(key, update, options_for(in, options)); }));
   return Ref::none();
+}
+
+Ref make_id(PyObject* /*module*/, PyObject* /*none*/) {
+  return make_str(new_id());
+}
+
+Ref split_words(PyObject* /*module*/, PyObject* text) {
+  return make_list(words(to_string(text)), make_str);
 }
 
 }  // namespace
 
+Methods query_functions() {
+  return {
+      method<make_id>(
+          "new_id", METH_NOARGS,
+          "new_id()\n--\n\nReturn 24 hexadecimal digits that sort by the time of the call."),
+      method<split_words>(
+          "words", METH_O,
+          "words(text, /)\n--\n\nReturn the words of the text, in lower case and without accents."),
+  };
+}
+
 Methods query_methods() {
   return {
       method<find>("_find", METH_O),
+      method<find_one>("_find_one", METH_O),
+      method<update_one>("_update_one"),
+      method<count_by>("_count_by"),
       method<count_where>("_count_where", METH_O),
       method<delete_where>("_delete_where", METH_O),
       method<update_where>("_update_where"),

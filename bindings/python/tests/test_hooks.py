@@ -30,7 +30,8 @@ def decode(members):
 
 
 @pytest.mark.parametrize("value, name", [
-    (NOON, "datetime.datetime"), (Decimal(1), "decimal.Decimal"), (UUID(int=1), "uuid.UUID"),
+    (NOON.replace(tzinfo=None), "datetime.datetime"),
+    (Decimal(1), "decimal.Decimal"), (UUID(int=1), "uuid.UUID"),
     (Order(1, 2), "Order"), (numpy.timedelta64(1, "D"), "timedelta64"), ({1: 2}, "not int"),
     (numpy.complex64(1), "complex64"), (numpy.float32("nan"), "NaN")])
 def test_an_error_names_the_field(db, value, name):
@@ -59,8 +60,8 @@ def test_common_types(target):
     assert db["k"] == {"placed": "2024-05-01T12:00:00+00:00",
                        "total": ["1.10", str(UUID(int=0)), "2024-01-02", [0, 1], 1]}
     assert [db.count_where({"placed": {test: NOON}}) for test in ("$gte", "$gt")] == [1, 0]
-    with pytest.raises(TypeError, match=r"type set .*'\[0\].total'"):
-        db["k"] = [Order(NOON, {1})]
+    with pytest.raises(TypeError, match=r"type complex .*'\[0\].total'"):
+        db["k"] = [Order(NOON, 1j)]
 
 
 @pytest.mark.filterwarnings("ignore::ashlar.ComparisonWarning")

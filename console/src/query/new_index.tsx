@@ -5,7 +5,7 @@ import { Checkbox, Field } from "../ui/controls";
 import { Dialog } from "../ui/dialog";
 import { announce } from "../ui/toast";
 import { orderedFields } from "./query";
-import { SignWarning } from "./sign_warning";
+import { QueryWarnings } from "./query_warnings";
 
 export function NewIndexDialog({ onDone, onClose }: { onDone: () => void; onClose: () => void }) {
   const [form, setForm] = useState({ name: "", prefix: "", fields: "", where: "", collation: "" });
@@ -19,7 +19,7 @@ export function NewIndexDialog({ onDone, onClose }: { onDone: () => void; onClos
   const create = async () => {
     await run([
       ...["ASH.INDEX", "CREATE", form.name, "PREFIX", fromEscaped(form.prefix)],
-      ...orderedFields("FIELD", form.fields),
+      ...(await orderedFields("FIELD", form.fields)),
       ...(isUnique ? ["UNIQUE"] : []),
       ...(isSparse ? ["SPARSE"] : []),
       ...(form.where ? ["WHERE", form.where] : []),
@@ -43,7 +43,7 @@ export function NewIndexDialog({ onDone, onClose }: { onDone: () => void; onClos
         hint="Put the fields that queries compare for equality first."
         {...field("fields")}
       />
-      <SignWarning fields={form.fields} />
+      <QueryWarnings sort={form.fields} />
       <div class="row">
         <Field label="Only where" placeholder="all documents" {...field("where")} />
         <Field label="Collation" placeholder="byte order" {...field("collation")} />

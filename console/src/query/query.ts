@@ -27,18 +27,30 @@ export const BLANK_QUERY = {
 };
 export type Query = typeof BLANK_QUERY;
 
-/** Splits at commas, except those in quotes as in $['a,b']. */
-export const itemsOf = (text: string) =>
-  (text.match(/(?:'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|[^,])+/g) ?? [])
-    .map((item) => item.trim())
-    .filter(Boolean);
+export interface Arguments {
+  filter?: string;
+  prefix?: string;
+  sort?: string;
+  fields?: string;
+}
 
-/** With SORTBY, "age desc, name" gives SORTBY age desc SORTBY name. */
-export const orderedFields = (keyword: string, text: string): Argument[] =>
-  itemsOf(text).flatMap((item) => {
-    const match = /^(.*\S)\s+(asc|desc)$/i.exec(item);
-    return [keyword, ...(match ? match.slice(1) : [item])];
-  });
+interface Checked {
+  /** The parser's message with its line breaks, which an error reply cannot have. */
+  problem: string | null;
+  warnings?: string[];
+  /** Each path with ASC or DESC. */
+  sort?: [string, string][];
+}
+
+/** Has the server read the arguments. */
+export const check = async (given: Arguments) =>
+  JSON.parse(await request("filter", { filter: "", ...given })) as Checked;
+
+const fieldsOf = async (text: string) => (text && (await check({ sort: text })).sort) || [];
+
+/** With SORTBY, "age desc, name" gives SORTBY age DESC SORTBY name ASC. */
+export const orderedFields = async (keyword: string, text: string): Promise<Argument[]> =>
+  (await fieldsOf(text)).flatMap((field) => [keyword, ...field]);
 
 function aggregate(item: string): Argument[] {
   const [, name = "", inBrackets, afterSpace] = AGGREGATE.exec(item) ?? [];
@@ -49,23 +61,24 @@ function aggregate(item: string): Argument[] {
   return [name, field.trim()];
 }
 
-const each = (keyword: string, text: string) => itemsOf(text).flatMap((item) => [keyword, item]);
+const each = async (keyword: string, text: string, suffix = "") =>
+  (await fieldsOf(text)).flatMap(([path]) => [keyword, path + suffix]);
 const targetOf = (query: Query) => [fromEscaped(query.prefix), query.filter];
 
-const findOptions = (query: Query) => [
-  ...orderedFields("SORTBY", query.sort),
-  ...each("FIELD", query.fields),
+const findOptions = async (query: Query) => [
+  ...(await orderedFields("SORTBY", query.sort)),
+  ...(await each("FIELD", query.fields)),
   ...["LIMIT", query.limit],
 ];
 
-function commandOf(query: Query): Command {
-  if (query.mode === "Find") return ["ASH.FIND", ...targetOf(query), ...findOptions(query)];
-  const aggregates = itemsOf(query.compute).flatMap(aggregate);
+async function commandOf(query: Query): Promise<Command> {
+  if (query.mode === "Find") return ["ASH.FIND", ...targetOf(query), ...(await findOptions(query))];
+  const counts = query.mode === "Count by";
   return [
     "ASH.GROUP",
     ...targetOf(query),
-    ...each("BY", query.by),
-    ...aggregates,
+    ...(await each("BY", query.by, counts ? "[*]" : "")),
+    ...(await fieldsOf(counts ? "count" : query.compute)).flatMap(([item]) => aggregate(item)),
     "LIMIT",
     query.limit,
   ];
@@ -83,7 +96,7 @@ const cellsOf = (json: string) => members(json) ?? new Map([["$", json]]);
 
 export async function readResult(query: Query, after: Bytes | null): Promise<Result> {
   const [token, items] = asArray(
-    await run([...commandOf(query), ...(after ? ["AFTER", after] : [])]),
+    await run([...(await commandOf(query)), ...(after ? ["AFTER", after] : [])]),
   );
   const rows =
     query.mode === "Find"
@@ -124,12 +137,8 @@ export interface Plan {
 
 /** Runs the query once more. For groups it is the plan that finds their documents. */
 export async function readPlan(query: Query): Promise<Plan> {
-  const options = query.mode === "Find" ? findOptions(query) : [];
+  const options = query.mode === "Find" ? await findOptions(query) : [];
   return JSON.parse(
     asText(await run(["ASH.EXPLAIN", ...targetOf(query), "JSON", ...options])),
   ) as Plan;
 }
-
-/** The parser's message with its line breaks, which an error reply cannot have. */
-export const checkFilter = async (filter: string) =>
-  JSON.parse(await request("filter", { filter })) as { problem: string | null };

@@ -9,8 +9,8 @@ import { Card, Page, Table } from "../ui/layout";
 import { Await, Empty, Notice, Problem } from "../ui/states";
 import { Stored, Visible } from "../ui/stored";
 import { PlanTable } from "./plan";
-import { BLANK_QUERY, type Query, type Result, checkFilter, readPlan, readResult } from "./query";
-import { SignWarning } from "./sign_warning";
+import { BLANK_QUERY, type Query, type Result, check, readPlan, readResult } from "./query";
+import { QueryWarnings } from "./query_warnings";
 
 const isNumber = (json = "0") => /^[-\d]/.test(json);
 
@@ -49,7 +49,7 @@ function ResultTable({ result: { columns, rows } }: { result: Result }) {
 
 /** The server sends a syntax error, the filter and a caret as one line. This restores the lines. */
 function QueryProblem({ error, filter }: { error: Error; filter: string }) {
-  const { data } = useLoad(() => checkFilter(filter), [filter]);
+  const { data } = useLoad(() => check({ filter }), [filter]);
   if (!data?.problem) return <Problem error={error} />;
   return (
     <Notice tone="bad">
@@ -123,7 +123,13 @@ export function QueryView({ parameters }: Route) {
     <Page
       title="Query"
       about="Search the JSON documents of database 0, and see how the server found them."
-      actions={<Segments label="Kind of query" options={["Find", "Group"]} {...field("mode")} />}
+      actions={
+        <Segments
+          label="Kind of query"
+          options={["Find", "Group", "Count by"]}
+          {...field("mode")}
+        />
+      }
     >
       <Form class="card code-fields" onSubmit={submit}>
         <div class="row">
@@ -142,6 +148,8 @@ export function QueryView({ parameters }: Route) {
               <Field label="Sort by" placeholder="age desc, name" {...field("sort")} />
               <Field label="Fields" placeholder="all" {...field("fields")} />
             </>
+          ) : draft.mode === "Count by" ? (
+            <Field label="Field" placeholder="tags" required {...field("by")} />
           ) : (
             <>
               <Field label="Group by" placeholder="city" {...field("by")} />
@@ -160,7 +168,12 @@ export function QueryView({ parameters }: Route) {
           <Button kind="primary">Run query</Button>
         </div>
       </Form>
-      {draft.mode === "Find" && <SignWarning fields={draft.sort} />}
+      <QueryWarnings
+        prefix={asked.filter ? asked.prefix : undefined}
+        filter={asked.filter}
+        sort={draft.mode === "Find" ? draft.sort : ""}
+        fields={draft.mode === "Find" ? draft.fields : draft.by}
+      />
       {parameters.mode ? (
         <Outcome key={`${runs} ${JSON.stringify(asked)}`} query={asked} />
       ) : (

@@ -2,6 +2,7 @@
 #include <map>
 #include <utility>
 
+#include "base/hex.h"
 #include "cluster/front/command_families.h"
 #include "cluster/front/query_rows.h"
 #include "commands/data/query_steps.h"
@@ -45,6 +46,7 @@ Result<KeysBySlot> choose_keys(const ClusterView& view, const Call& call,
   return keys;
 }
 
+// With RETURNING it also replies, unless nothing matches.
 Result<int64_t> change_chosen(const ClusterView& view, const Call& call,
                               const steps::Query& query) {
   const std::size_t memory_used = call.allowance().memory_used();
@@ -60,6 +62,10 @@ Result<int64_t> change_chosen(const ClusterView& view, const Call& call,
     };
     const SlotRange slots{keys.begin()->first, keys.rbegin()->first};
     ASHLAR_TRY_ASSIGN(const auto answers, FanOut(&view, &call).write({slots}, command));
+    if (query.wants_document && !answers.front().reply.items.empty()) {
+      answers.front().reply.write_to(call.reply);
+      return int64_t{1};
+    }
     if (const int64_t changed = sum_of_numbers(answers); changed > 0) return changed;
   }
   return redis::try_again("other clients keep changing the matching documents");
@@ -103,7 +109,7 @@ Result<std::string> choose_upsert_key(const ClusterView& view, const steps::Quer
   for (int tried = 0; tried < kMostKeysTried && !home->shape.slots.contains(slot_of(key));
        ++tried) {
     for (std::size_t at = key.size() - kRandomDigits; at < key.size(); ++at) {
-      key[at] = "0123456789abcdef"[redis::random_number() % 16];
+      key[at] = kHexadecimalDigits[redis::random_number() % 16];
     }
   }
   return std::move(key);
@@ -129,6 +135,10 @@ Status update(const ClusterView& view, Call& call) {
     ASHLAR_TRY_ASSIGN(const std::string key, choose_upsert_key(view, query, changes));
     words.insert(words.end(), {"UPSERT", "KEY", key});
     return forward(view, call, slot_of(key), words);
+  }
+  if (query.wants_document) {
+    if (changed == 0) call.reply.null();
+    return {};
   }
   if (query.query.upsert) call.reply.array(2);
   call.reply.integer(changed);

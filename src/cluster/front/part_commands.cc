@@ -11,6 +11,7 @@
 #include "commands/data/store_moment.h"
 #include "document/json_order.h"
 #include "document/json_text.h"
+#include "document/number_key.h"
 #include "index/stored_document.h"
 #include "query/grouping.h"
 #include "query/limited_matcher.h"
@@ -106,8 +107,16 @@ std::string describe_order(const Plan& plan, const PlanNode& step) {
   return order;
 }
 
-// Fields whose ranges are read side by side only break ties.
+// After an older release's token, the fields whose ranges are read side by side break ties.
 Result<std::string> position_of_row(const Row& row, const PlanNode* step) {
+  if (step != nullptr && step->order.orders_ties) {
+    const Index& index = *step->access->index;
+    ASHLAR_TRY_ASSIGN(const auto front, index.front_of(row.order, step->order.first_field));
+    ASHLAR_TRY_ASSIGN(const auto values, index.front_of(row.order, step->order.end_field));
+    std::string position(values.substr(front.size()));
+    if (step->order.reverse) invert_from(0, &position);
+    return position.append(row.key);
+  }
   std::string_view ordered = row.order;
   for (std::size_t field = 0; step != nullptr && field < step->order.merged_fields; ++field) {
     ASHLAR_TRY(pass_order_key(&ordered, step->access->index->descending(field)));
@@ -118,26 +127,22 @@ Result<std::string> position_of_row(const Row& row, const PlanNode* step) {
 }
 
 Status document_rows(const Call& call, steps::Query& query, BatchWriter& batch) {
-  query.query.skip = 0;
-  query.query.limit = batch.most_rows();
   ASHLAR_TRY_ASSIGN(QuerySpec spec, QuerySpec::make(query.prefix, query.filter, query.query));
+  spec.skip = 0;
+  spec.limit = batch.most_rows();
+  if (!query.has_limit()) spec.page_rows = 0;  // as for one server's page
   ASHLAR_TRY_ASSIGN(auto started, QueryRun::start(std::move(spec), moment_of(call)));
   const QueryRun& run = *started;
   const PlanNode* const step = ordering_step(run.plan());
   if (step != nullptr) {
     batch.plan = run.plan().name;
     batch.order = describe_order(run.plan(), *step);
-    batch.is_descending = step->order.reverse;
+    batch.is_descending = step->order.reverse && !step->order.orders_ties;
   }
   QueryCursor cursor(std::move(started));
-  if (!cursor.valid()) return cursor.status();
-  // Saves computing the query's fingerprint for every row.
-  ASHLAR_TRY_ASSIGN(ResumePoint point, ResumePoint::parse(cursor.resume_token()));
   for (; cursor.valid(); cursor.next()) {
-    point.order = run.row().order;
-    point.key = run.row().key;
     ASHLAR_TRY_ASSIGN(const std::string position, position_of_row(run.row(), step));
-    ASHLAR_TRY(batch.add(position, point.to_text(), point.key, cursor.entry().value));
+    ASHLAR_TRY(batch.add(position, cursor.resume_token(), run.row().key, cursor.entry().value));
     if (batch.is_full()) break;
   }
   return cursor.status();
@@ -165,28 +170,15 @@ Status distinct_rows(const Call& call, steps::Query& query, BatchWriter& batch) 
   return values.status();
 }
 
-Status collect_groups(const Call& call, const steps::Query& query, const GroupingSpec& grouping,
-                      Grouper& grouper) {
-  ASHLAR_TRY_ASSIGN(QuerySpec spec,
-                    QuerySpec::make(query.prefix, query.filter,
-                                    {.plan = query.query.plan, .progress = query.query.progress}));
-  spec.reads_paths_only = true;
-  spec.read_paths = grouping.paths();
-  ASHLAR_TRY_ASSIGN(const auto run, QueryRun::start(std::move(spec), moment_of(call)));
-  if (run->plan().covered) grouper.take_spellings_from(run.get());
-  while (true) {
-    ASHLAR_TRY_ASSIGN(const bool found, run->next());
-    if (!found) return grouper.finish();
-    ASHLAR_TRY(grouper.add(run->row()));
-  }
-}
-
 // With the states of the aggregates, since their results cannot be combined.
 Status group_rows(const Call& call, steps::Query& query, BatchWriter& batch) {
   ASHLAR_TRY_ASSIGN(const auto passed, passed_position(query, steps::kGroupToken));
   ASHLAR_TRY_ASSIGN(const GroupingSpec grouping, GroupingSpec::make(query.grouping));
   Grouper grouper(call.store.transaction().engine(), grouping);
-  ASHLAR_TRY(collect_groups(call, query, grouping, grouper));
+  ASHLAR_TRY_ASSIGN(const auto run,
+                    grouping.start(moment_of(call), query.prefix, query.filter,
+                                   {.plan = query.query.plan, .progress = query.query.progress}));
+  ASHLAR_TRY(grouper.collect(*run));
   while (!batch.is_full()) {
     ASHLAR_TRY(call.allowance().spend());
     JsonValue::Array values;
@@ -239,7 +231,7 @@ Result<bool> still_matches(const Call& call, std::string_view key, const WantedP
   JsonValue document;
   ASHLAR_TRY_ASSIGN(const bool is_document, parse_document(object.value, wanted, &document));
   if (!is_document) return false;
-  return matcher.matches(document, object.value.size());
+  return matcher.matches(key, document, object.value.size());
 }
 
 // Keys, each with its length; ASH.UPDATE or ASH.DELETE. Changes those that match its filter.
@@ -259,8 +251,13 @@ Status change(Call& call) {
     if (!keys.ok()) return redis::syntax_error();
     ASHLAR_TRY_ASSIGN(const bool is_match, still_matches(call, key, wanted, matcher));
     if (!is_match) continue;
-    ASHLAR_TRY(update ? steps::update_document(call.store, {0, key}, *update)
-                      : call.store.erase({0, key}));
+    if (update) {
+      ASHLAR_TRY_ASSIGN(const std::string json,
+                        steps::update_document(call.store, {0, key}, *update));
+      if (query.wants_document) return steps::reply_document(call, key, json);
+    } else {
+      ASHLAR_TRY(call.store.erase({0, key}));
+    }
     ++changed;
   }
   call.reply.integer(changed);

@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "base/hex.h"
 #include "base/try.h"
 #include "commands/core/errors.h"
+#include "filter/collation.h"
 #include "resp/numbers.h"
 
 namespace ashlar::redis::query_commands {
@@ -14,7 +16,6 @@ namespace {
 
 // Enough for the 1,000 fields of a projection and all other clauses.
 constexpr std::size_t kMaximumClauseArguments = 4096;
-constexpr std::string_view kHexDigits = "0123456789abcdef";
 
 constexpr std::array<std::pair<std::string_view, Aggregate::Kind>, 5> kAggregates = {{
     {"count", Aggregate::Kind::kCount},
@@ -39,6 +40,9 @@ class ClauseParser {
       for (const std::string_view word : before.first(before.size() - left_.size()))
         append_prefixed(&clauses_.shape, word);
     }
+    if (clauses_.wants_document && clauses_.query.limit != 1)
+      return usage_error(syntax_, "RETURNING needs LIMIT 1");
+    clauses_.index.collation = locale_of_collation(clauses_.index.collation);
     return std::move(clauses_);
   }
 
@@ -60,6 +64,8 @@ class ClauseParser {
     if (take(kGroupBy, "by")) return take_text(&clauses_.grouping.by.emplace_back());
     if (take(kAsJson, "json")) return set_flag(&clauses_.as_json, true);
     if (take(kLastToken, "lasttoken")) return set_flag(&clauses_.wants_last_token, true);
+    if (take(kRowTokens, "tokens")) return set_flag(&clauses_.wants_row_tokens, true);
+    if (take(kReturning, "returning")) return set_flag(&clauses_.wants_document, true);
     if (take(kCountOnly, "countonly")) return set_flag(&clauses_.counts_only, true);
     if (take(kStopped, "stopped")) return set_flag(&clauses_.is_stopped, true);
     if (take(kHeads, "collections")) return take_collections();
@@ -154,25 +160,14 @@ Result<Clauses> parse_clauses(Arguments arguments, const Syntax& syntax) {
 }
 
 std::string encode_token(char kind, std::string_view position) {
-  std::string token(1, kind);
-  for (const char byte : position) {
-    token.push_back(kHexDigits[static_cast<unsigned char>(byte) >> 4U]);
-    token.push_back(kHexDigits[static_cast<unsigned char>(byte) & 15U]);
-  }
-  return token;
+  return kind + to_hex(position);
 }
 
 Result<std::string> decode_token(char kind, std::string_view token) {
-  if (!token.starts_with(kind) || token.size() % 2 == 0 ||
-      token.find_first_not_of(kHexDigits, 1) != std::string_view::npos) {
-    return command_error("ERR AFTER takes the token of the previous page of the same command");
-  }
-  std::string position;
-  for (std::size_t at = 1; at < token.size(); at += 2) {
-    position.push_back(
-        static_cast<char>(kHexDigits.find(token[at]) << 4U | kHexDigits.find(token[at + 1])));
-  }
-  return position;
+  std::optional<std::string> position =
+      token.starts_with(kind) ? from_hex(token.substr(1)) : std::nullopt;
+  if (position) return *std::move(position);
+  return command_error("ERR AFTER takes the token of the previous page of the same command");
 }
 
 }  // namespace ashlar::redis::query_commands

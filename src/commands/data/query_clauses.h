@@ -30,6 +30,8 @@ enum Clause : uint32_t {
   kLastToken = 1U << 15,  // LASTTOKEN
   kCountOnly = 1U << 16,  // COUNTONLY
   kStopped = 1U << 17,    // STOPPED
+  kRowTokens = 1U << 18,  // TOKENS
+  kReturning = 1U << 19,  // RETURNING
 };
 
 struct Syntax {
@@ -48,6 +50,8 @@ struct Clauses {
   bool as_json = false;
   bool counts_only = false;
   bool wants_last_token = false;
+  bool wants_row_tokens = false;
+  bool wants_document = false;
   bool is_stopped = false;  // the client has not used all rows of its last such scan
   // For COLLECTIONS: how many strings the scan may pass. 0 without that clause.
   uint64_t collections_within = 0;

@@ -2,8 +2,10 @@
 #include <algorithm>
 #include <iterator>
 #include <optional>
+#include <set>
 #include <utility>
 
+#include "base/mutex.h"
 #include "commands/core/probes.h"
 #include "commands/core/session.h"
 #include "commands/data/query_commands.h"
@@ -13,6 +15,8 @@
 #include "commands/data/store_moment.h"
 #include "document/json_order.h"
 #include "document/json_text.h"
+#include "query/argument_warnings.h"
+#include "query/grouping.h"
 #include "query/listed_keys.h"
 #include "query/query_calls.h"
 #include "query/update_text.h"
@@ -33,10 +37,11 @@ struct QuerySyntax : Syntax {
   bool needs_filter = false;
 };
 constexpr QuerySyntax kFindSyntax{
-    {kFindClauses | kLastToken | kStopped,
+    {kFindClauses | kLastToken | kRowTokens | kStopped,
      "ASH.FIND prefix [filter [SORTBY field [ASC|DESC]]... [COLLATION locale] [FIELD field]... "
      "[WITHOUT field]... "
-     "[KEYSONLY] [SKIP count] [LIMIT count] [AFTER token] [LASTTOKEN] [STOPPED] [PLAN plan]]"}};
+     "[KEYSONLY] [SKIP count] [LIMIT count] [AFTER token] [LASTTOKEN] [TOKENS] [STOPPED] [PLAN "
+     "plan]]"}};
 constexpr QuerySyntax kExplainSyntax{
     {kFindClauses | kAsJson, "ASH.EXPLAIN prefix [filter [JSON] [option of ASH.FIND]...]"}};
 constexpr QuerySyntax kCountSyntax{
@@ -50,11 +55,16 @@ constexpr QuerySyntax kDistinctSyntax{
      "ASH.DISTINCT prefix filter field [LIMIT count] [AFTER token] [PLAN plan]"},
     1,
     true};
+constexpr QuerySyntax kCountBySyntax{
+    {kLimit | kAfter | kPlan,
+     "ASH.COUNTBY prefix filter field [LIMIT count] [AFTER token] [PLAN plan]"},
+    1,
+    true};
 constexpr QuerySyntax kUpdateSyntax{
-    {kChoiceClauses | kUpsert,
+    {kChoiceClauses | kUpsert | kReturning,
      "ASH.UPDATE prefix filter update [UPSERT [KEY key]] [SORTBY field [ASC|DESC]]... [COLLATION "
      "locale] [SKIP count] [LIMIT count] "
-     "[PLAN plan]"},
+     "[RETURNING] [PLAN plan]"},
     1,
     true};
 constexpr QuerySyntax kDeleteSyntax{
@@ -214,6 +224,7 @@ Status finish_upsert(const Call& call, const Query& query, const JsonUpdate& upd
     ASHLAR_TRY_ASSIGN(const bool is_taken, call.store.exists({0, document.key}));
     if (is_taken) return upsert_key_exists(document.key);
     ASHLAR_TRY(call.store.put_string({0, document.key}, document.json));
+    if (query.wants_document) return reply_document(call, document.key, document.json);
   }
   call.reply.array(2);
   call.reply.integer(matches == 0 ? 1 : static_cast<int64_t>(matches));
@@ -229,7 +240,13 @@ Status update_matches(const Call& call, Query& query) {
   ReadAhead ahead(keys.size(), [&](std::size_t i) { call.store.probe({0, keys[i]}, true); });
   for (const std::string& key : keys) {
     ahead.next();
-    ASHLAR_TRY(update_document(call.store, {0, key}, update));
+    ASHLAR_TRY_ASSIGN(const std::string json, update_document(call.store, {0, key}, update));
+    if (query.wants_document && !json.empty()) return reply_document(call, key, json);
+  }
+  if (query.wants_document) {
+    if (query.query.upsert) return finish_upsert(call, query, update, 0);
+    call.reply.null();
+    return {};
   }
   return query.query.upsert ? finish_upsert(call, query, update, keys.size())
                             : reply_count(call, keys.size());
@@ -243,6 +260,27 @@ Status delete_matches(const Call& call, Query& query) {
   ASHLAR_TRY_ASSIGN(const std::vector<std::string> keys, matching_keys(call, query));
   for (const std::string& key : keys) ASHLAR_TRY(call.store.erase({0, key}));
   return reply_count(call, keys.size());
+}
+
+// Replies cannot carry warnings, so the log gets each of the first ones once. Here LIMIT counts
+// groups, and in a cluster's parts it is not the user's.
+void log_warnings(const Call& call, const Query& query) {
+  constexpr std::size_t kMaximumLoggedWarnings = 100;
+  const rpc::Method method =
+      query.kind == QueryKind::kUpdate ? rpc::Method::kUpdateWhere : rpc::Method::kFind;
+  const rpc::Call checked{.method = method,
+                          .key = query.prefix,
+                          .value = query.filter,
+                          .operand = query.operand,
+                          .grouping = &query.grouping,
+                          .query = &query.query};
+  for (const Warning& warning : check_arguments(checked, Dialect::kWords)) {
+    static Mutex mutex;
+    static auto& logged = *new std::set<std::string>;
+    const Locked lock(mutex);
+    if (logged.size() < kMaximumLoggedWarnings && logged.insert(warning.problem).second)
+      call.store.transaction().engine().log_warning("a client's query: " + warning.text());
+  }
 }
 
 // What differs between the declarations of ASH.FIND and its relatives.
@@ -266,6 +304,8 @@ constexpr QueryCommand kQueryCommands[] = {
      "@ashlar", explain, "Runs a query, and returns its plan and costs."},
     {"ash.group", QueryKind::kGroup, ClusterRole::kGroup, &kGroupSyntax, use::kRead, "@ashlar",
      group_page, "Groups the matching documents, and returns a page of aggregates."},
+    {"ash.countby", QueryKind::kGroup, ClusterRole::kGroup, &kCountBySyntax, use::kRead, "@ashlar",
+     group_page, "Returns a page of the counts of each value or element of a field."},
     {"ash.distinct", QueryKind::kDistinct, ClusterRole::kDistinct, &kDistinctSyntax, use::kRead,
      "@ashlar", distinct_page, "Returns a page of the distinct values of a field."},
     {"ash.update", QueryKind::kUpdate, ClusterRole::kUpdate, &kUpdateSyntax, use::kReadUpdate,
@@ -315,7 +355,9 @@ Result<Query> parse_query(Arguments arguments) {
   }
   const Arguments optional = arguments.subspan(std::min(clauses_at, arguments.size()));
   ASHLAR_TRY_ASSIGN(Clauses clauses, parse_clauses(optional, *syntax));
-  if (syntax == &kGroupSyntax && clauses.grouping.values.empty()) {
+  if (syntax == &kCountBySyntax)
+    clauses.grouping.by = {std::string(arguments[3]).append(kEachElement)};
+  if (command->kind == QueryKind::kGroup && clauses.grouping.values.empty()) {
     clauses.grouping.values.push_back(ashlar::count());
   }
   return Query{std::move(clauses), command->kind, arguments[1],
@@ -323,6 +365,7 @@ Result<Query> parse_query(Arguments arguments) {
 }
 
 Status run_query(const Call& call, Query& query, const std::function<Status()>& run) {
+  log_warnings(call, query);
   Status refusal;
   uint64_t paid_rows = 0;
   query.query.progress = [&](uint64_t rows) {
@@ -349,20 +392,28 @@ Result<JsonUpdate> parse_query_update(const Call& call, const Query& query) {
   constexpr std::size_t kMemoryPerUpdateByte = 32;
   ASHLAR_TRY(call.allowance().charge(kMemoryPerUpdateByte * query.operand.size()));
   ASHLAR_TRY_ASSIGN(JsonUpdate update, parse_update(query.operand));
-  ASHLAR_TRY(check_upsert(query.prefix, query.query));
+  ASHLAR_TRY(check_upsert(query.prefix, query.filter, query.query));
   return update;
 }
 
-Status update_document(Store& store, Key key, const JsonUpdate& update) {
+Status reply_document(const Call& call, std::string_view key, std::string_view json) {
+  call.reply.array(2);
+  call.reply.bulk(key);
+  call.reply.bulk(json);
+  return {};
+}
+
+Result<std::string> update_document(Store& store, Key key, const JsonUpdate& update) {
   Object object;
   ASHLAR_TRY(store.load(key, &object));
-  if (!object.exists()) return {};  // on a gateway, it may have expired since the query
+  if (!object.exists()) return std::string();  // on a gateway, it may have expired since the query
   Result<JsonValue> document = update.routes().parse(object.value);
   const Status status = document.ok() ? update.apply(&*document) : document.status();
   if (!status.ok())
-    return {status.code(), excerpt(key.name) + ": " + std::string(status.message())};
-  const std::string json = to_json(*document, KeptSpelling::kAll);
-  return json == object.value ? Status() : store.put_string(key, json, object.expires_at_ms);
+    return Status(status.code(), excerpt(key.name) + ": " + std::string(status.message()));
+  std::string json = to_json(*document, KeptSpelling::kAll);
+  if (json != object.value) ASHLAR_TRY(store.put_string(key, json, object.expires_at_ms));
+  return json;
 }
 
 std::vector<CommandSpec> document_specs() {

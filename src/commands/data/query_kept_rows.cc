@@ -73,8 +73,10 @@ Result<std::string> write_page(const Call& call, const Query& query, const Query
   for (Entry row; !page.is_full();) {
     ASHLAR_TRY_ASSIGN(const bool found, rows.next(&row));
     if (!found) break;
+    ASHLAR_TRY_ASSIGN(const std::string token,
+                      query.wants_row_tokens ? rows.token() : std::string());
     ASHLAR_TRY(query.kind == QueryKind::kFind
-                   ? page.add_entry(row.key, row.value, query.query.keys_only)
+                   ? page.add_entry(row.key, row.value, query.query.keys_only, token)
                    : page.add_row({row.value}));
   }
   std::string token;

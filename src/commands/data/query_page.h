@@ -43,8 +43,10 @@ class Page {
     ASHLAR_TRY(call_.allowance().charge(2 * (frames_.size() - before)));
     return call_.keep_going();
   }
-  Status add_entry(std::string_view key, std::string_view value, bool keys_only) {
+  Status add_entry(std::string_view key, std::string_view value, bool keys_only,
+                   std::string_view token = {}) {
     if (call_.store.expiring_reads().wants_rows()) keys_.emplace_back(key);
+    if (!token.empty()) return keys_only ? add_row({key, token}) : add_row({key, value, token});
     return keys_only ? add_row({key}) : add_row({key, value});
   }
 

@@ -61,7 +61,10 @@ Status run_query(const Call& call, Query& query, const std::function<Status()>& 
 Result<std::string> position_of(std::string_view json, std::optional<std::size_t> members);
 // Also checks the options of an upsert.
 Result<JsonUpdate> parse_query_update(const Call& call, const Query& query);
-Status update_document(Store& store, Key key, const JsonUpdate& update);
+// Returns the new document; empty if the key is gone.
+Result<std::string> update_document(Store& store, Key key, const JsonUpdate& update);
+// The reply of RETURNING.
+Status reply_document(const Call& call, std::string_view key, std::string_view json);
 
 // --- Maintenance ---
 

@@ -328,7 +328,7 @@ CommitPipeline::Placement CommitPipeline::newest() const {
 
 void CommitPipeline::go_first(std::chrono::milliseconds time) {
   if (log_ == nullptr) return;  // read-only: nobody commits
-  write_turn_.take(time);
+  if (time.count() > 0) write_turn_.take(time);
   (void)show(newest());  // whoever writes next is told of an error
 }
 

@@ -94,7 +94,7 @@ class CommitPipeline {
   // For who has met others again and again: no other thread commits until the calling thread has,
   // through write_through(), or calls end_turn(), or this time is over. Does not keep them out if
   // another thread has the turn, or had it in vain a moment ago (db/write/write_turn.h). Returns
-  // when all commits before are visible.
+  // when all commits before are visible; with a time of 0 it does only that.
   void go_first(std::chrono::milliseconds time);
   // That ends now, if the calling thread is the one who goes first.
   void end_turn() noexcept { write_turn_.end(); }

@@ -1,4 +1,4 @@
-#include "index/collation.h"
+#include "filter/collation.h"
 
 #include <unicode/ucol.h>
 #include <unicode/uloc.h>
@@ -56,7 +56,23 @@ struct Collation::Rules {
 };
 
 Collation::Collation(std::unique_ptr<const Rules> rules, std::string version)
-    : rules_(std::move(rules)), version_(std::move(version)) {}
+    : rules_(std::move(rules)), version_(std::move(version)) {
+  int32_t tailoring = 0;  // a language's own rules, by which Turkish "I" is not "i"
+  ucol_getRules(rules_->collator, &tailoring);
+  UErrorCode error = U_ZERO_ERROR;
+  ignores_case_ = tailoring == 0 && ucol_getStrength(rules_->collator) <= UCOL_SECONDARY &&
+                  ucol_getAttribute(rules_->collator, UCOL_CASE_LEVEL, &error) == UCOL_OFF;
+}
+
+std::string locale_of_collation(std::string_view name) {
+  return std::string(name == "nocase" || name == "NOCASE" ? "und-u-ks-level2" : name);
+}
+
+const Collation& Collation::ignoring_case() {
+  // Never destroyed: static objects may still query.
+  static const auto& rules = *new std::shared_ptr(open(locale_of_collation("nocase")).value());
+  return *rules;
+}
 
 Collation::~Collation() = default;
 

@@ -9,9 +9,16 @@
 
 namespace ashlar {
 
+// The ICU locale that a user's name for a collation stands for: "nocase" ignores the case of
+// letters, but not accents. Any other name is its own locale.
+std::string locale_of_collation(std::string_view name);
+
 // Threads: any.
 class Collation {
  public:
+  // The rules of "nocase" and $ieq.
+  static const Collation& ignoring_case();
+
   // `locale` as ICU takes it: "de", "en-u-ks-level1".
   //   kInvalidArgument  ICU has no rules for it.
   static Result<std::shared_ptr<const Collation>> open(const std::string& locale);
@@ -20,6 +27,9 @@ class Collation {
   // Text (UTF-8, whatever it may look like) whose bytes sort as the strings do by the rules, and
   // are equal if the rules say that the strings are.
   std::string sort_key(std::string_view text) const;
+
+  // Whether strings that are equal for ignoring_case() have equal sort keys here too.
+  bool ignores_case() const { return ignores_case_; }
 
   // Sort keys of different versions must not be compared.
   const std::string& version() const { return version_; }
@@ -30,6 +40,7 @@ class Collation {
 
   const std::unique_ptr<const Rules> rules_;
   const std::string version_;
+  bool ignores_case_ = false;
 };
 
 }  // namespace ashlar

@@ -1,4 +1,4 @@
-#include "index/collation.h"
+#include "filter/collation.h"
 
 #include <gtest/gtest.h>
 

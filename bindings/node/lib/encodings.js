@@ -1,0 +1,88 @@
+// abstract-level's encodings, with a warning where a key or value changes on its way.
+"use strict";
+
+const { types } = require("node:util");
+const { AbstractLevel } = require("abstract-level");
+const { warn } = require("./warnings");
+
+const FORMATS = { buffer: true, utf8: true, view: true };
+// Written out, the digits let the search skip most of a text.
+const MANY_DIGITS = new RegExp(String.raw`\d`.repeat(16));
+const LARGE_INTEGER = /(?:^|[-:,[\s])(?:9\d{15}|\d{17,})(?![\d.eE])/;
+const STRING_OR_NUMBER = /"(?:[^"\\]+|\\.)*"|-?\d[\d.eE+-]*/g;
+const LOSSY_TAGS = /Map|Set|Promise|RegExp|Error|ArrayBuffer|Generator|Iterator/;
+// Looking into a value costs half as much as encoding it, so later only a sample is checked.
+const CHECKED_VALUES = 1000;
+const VALUES_PER_LATER_CHECK = 64;
+let doubtfulValues = 0;
+
+const tagOf = (value) => Object.prototype.toString.call(value).slice("[object ".length, -1);
+
+function parseJson(text) {
+  const value = JSON.parse(text);
+  if (!MANY_DIGITS.test(text) || !LARGE_INTEGER.test(text)) return value;
+  const isChanged = (token) => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) &&
+    String(Number(token)) !== token;
+  const changed = String(text).match(STRING_OR_NUMBER)?.find(isChanged);
+  if (changed) {
+    warn("an integer has more digits than a JavaScript number keeps", `${changed.slice(0, 40)} is ` +
+      `read as ${Number(changed)}: store it as a string, or change the document with update()`);
+  }
+  return value;
+}
+
+function checkMember(_name, member) {
+  const lost = typeof member === "number" ? !Number.isFinite(member) && String(member)
+    : typeof member === "object" && LOSSY_TAGS.test(tagOf(member)) && `a ${tagOf(member)}`;
+  if (lost) warn(`JSON cannot hold ${lost}, so it is stored as null or {}`, "convert it first");
+  return member;
+}
+
+function stringifyJson(value) {
+  const text = JSON.stringify(value);
+  if (text === undefined || !(text.includes("null") || text.includes("{}"))) return text;
+  const number = doubtfulValues++;
+  const isChecked = number < CHECKED_VALUES || number % VALUES_PER_LATER_CHECK === 0;
+  return isChecked ? JSON.stringify(value, checkMember) : text;
+}
+
+// Returns `encode`, with a warning for an object that has no faithful text.
+const checkingText = (encode) => (data) => {
+  if (typeof data === "string" || types.isUint8Array(data)) return encode(data);
+  if (Array.isArray(data) || types.isDate(data) || ArrayBuffer.isView(data) ||
+    typeof data === "function" || data?.toString === Object.prototype.toString) {
+    warn(`a key or value of type ${tagOf(data)} is converted with String()`,
+      `it becomes ${JSON.stringify(String(data).slice(0, 40))}: for documents, pass ` +
+      '{ valueEncoding: "json" } to open() and to each sublevel()');
+  }
+  return encode(data);
+};
+
+/** @type {any} */
+const plain = new AbstractLevel({ encodings: FORMATS });
+// By name: the plain encoding, and the one that replaces it.
+const ENCODINGS = new Map(["utf8", "buffer", "view", "json"].map((name) => {
+  const encoding = plain.valueEncoding(name);
+  const checks = name === "json"
+    ? { encode: stringifyJson, decode: parseJson }
+    : { encode: checkingText(encoding.encode) };
+  return [name, [encoding, Object.assign(Object.create(encoding), checks)]];
+}));
+
+// The options for a constructor, which fixes the default encodings.
+function withCheckedEncodings(options) {
+  const checked = (encoding) => ENCODINGS.get(encoding || "utf8")?.[1] ?? encoding;
+  const given = typeof options === "object" ? options : undefined;
+  return {
+    ...given, keyEncoding: checked(given?.keyEncoding), valueEncoding: checked(given?.valueEncoding),
+  };
+}
+
+// Using an encoding registers it under its name, for the calls that name one.
+function registerCheckedEncodings(level) {
+  for (const [name, [encoding, checked]] of ENCODINGS) {
+    if (level.valueEncoding(name) === encoding) level.valueEncoding(checked);
+  }
+}
+
+module.exports = { FORMATS, parseJson, registerCheckedEncodings, withCheckedEncodings };

@@ -1,0 +1,171 @@
+// No argument is ignored or misread in silence.
+"use strict";
+
+const assert = require("node:assert/strict");
+const { test } = require("node:test");
+const { setImmediate: nextTurn } = require("node:timers/promises");
+const vm = require("node:vm");
+const ashlar = require("../lib");
+const { newFolder, withDatabase } = require("./support");
+
+const messages = [];
+process.removeAllListeners("warning").on("warning", ({ message }) => messages.push(message));
+let places = 0;
+
+// Calls the method from a new place in the program. Resolves to its result and its warnings.
+async function outcomeOf(object, name, ...args) {
+  const call = vm.runInThisContext(`async (object, name, args) => {
+    const result = await object[name](...args);
+    return typeof result?.all === "function" ? await result.all() : result;
+  }`, { filename: `place${places++}.js` });
+  const result = await call(object, name, args).catch((error) => error);
+  await nextTurn();
+  return { result, warnings: messages.splice(0) };
+}
+
+async function assertWarns(pattern, ...call) {
+  const { result, warnings } = await outcomeOf(...call);
+  assert.ok(!(result instanceof Error), result);
+  assert.equal(warnings.length, pattern ? 1 : 0, `${call[1]}: ${warnings}`);
+  if (pattern) assert.match(warnings[0], pattern);
+  return result;
+}
+
+const inDatabase = (name, body) => test(name, withDatabase(body, { valueEncoding: "json" }));
+const WHERE = { age: 30 };
+const CHANGE = { $inc: { age: 1 } };
+// The arguments before the options.
+const RIGHT_CALLS = {
+  get: ["u:1"], getSync: ["u:1"], getMany: [["u:1"]], has: ["u:1"], hasMany: [["u:1"]],
+  getPath: ["u:1", "age"], getCollection: ["none"], ttl: ["u:1"], count: ["u:"],
+  put: ["u:1", WHERE], putSync: ["u:1", WHERE], add: ["u:", WHERE], insert: ["u:2", WHERE],
+  compareAndSet: ["n", 5, 6], increment: ["n", 2], update: ["u:1", CHANGE], del: ["u:1"],
+  delSync: ["u:1"], expire: ["u:1", 100_000], persist: ["u:1"], batch: [[]], clear: [],
+  iterator: [], keys: [], values: [], entriesSync: [], sublevel: ["s"],
+  find: ["u:", WHERE], findOne: ["u:", WHERE], findPage: ["u:", WHERE], explain: ["u:", WHERE],
+  countWhere: ["u:", WHERE], countBy: ["u:", "age", WHERE], distinct: ["u:", "age", WHERE],
+  group: ["u:", { by: "age" }, WHERE], updateWhere: ["u:", WHERE, CHANGE],
+  updateOne: ["u:", WHERE, CHANGE], deleteWhere: ["u:", WHERE],
+  open: [], snapshot: [], begin: [], transaction: [() => {}], changes: [], createIndex: ["i"],
+  dropIndex: ["i"], rebuildIndex: ["i"], indexes: [], batchJobs: [], removeBatchJob: ["j"],
+  sync: [], flush: [], compact: [], verify: [], statistics: [], approximateSize: ["a", "b"],
+  checkpoint: [newFolder()], backup: [newFolder()],
+};
+
+inDatabase("extra, misspelt and swapped arguments are refused, warned of, or have an effect",
+  async (db) => {
+    assert.deepEqual(Object.keys(db.supports.additionalMethods).filter((name) => !RIGHT_CALLS[name]), []);
+    async function effectOf(name, args) {
+      await db.clear();
+      await db.batch().put("u:1", WHERE).put("n", 5).write();
+      const { result, warnings } = await outcomeOf(db, name, ...args);
+      if (result instanceof Error || warnings.length > 0) return "noticed";
+      return [result, await db.iterator().all()];
+    }
+    for (const [name, right] of Object.entries(RIGHT_CALLS)) {
+      for (const more of [[{ limt: 1 }], [1000], [() => {}], [undefined, "extra"]]) {
+        assert.equal(await effectOf(name, [...right, ...more]), "noticed", `${name} ${more}`);
+      }
+      for (let at = 0; at + 1 < right.length; at++) {
+        const swapped = right.with(at, right[at + 1]).with(at + 1, right[at]);
+        const effect = await effectOf(name, swapped);
+        if (effect === "noticed" || name === "approximateSize") continue;
+        assert.notDeepEqual(effect, await effectOf(name, right), name);
+      }
+    }
+  });
+
+test("the package's functions check their arguments too", async () => {
+  for (const args of [[{ valueEncodng: "json" }], ["json"], [{}, "extra"]]) {
+    for (const name of ["open", "connect"]) {
+      await (await assertWarns(/ignores/, ashlar, name, newFolder(), ...args)).close();
+    }
+  }
+  await assertWarns(/ignores/, ashlar, "newId", "user:");
+  assert.ok((await outcomeOf(ashlar, "words", ["a"])).result instanceof TypeError);
+});
+
+inDatabase("ignored options say what is taken, once for each place", async (db) => {
+  await assertWarns(/'stars'.*countWhere/, db, "count", "t:", { stars: 1 });
+  await assertWarns(/'expireIn'.*ttl/, db.sublevel("s"), "put", "k", "v", { expireIn: 1000 });
+  await assertWarns(/'expireIn'/, db, "batch", [{ type: "put", key: "k", value: 1, expireIn: 5 }]);
+  await assertWarns(/no integer/, db, "keys", { limit: "1" });
+  await assertWarns(/timestamp/, db, "put", "k", 1, { ttl: Date.now() + 1000 });
+  await db.transaction((tx) => assertWarns(/durability/, tx, "put", "k", 1, { sync: true }));
+  for (let i = 0; i < 3; i++) await db.put("k", 1, { expireIn: i });
+  await nextTurn();
+  assert.equal(messages.splice(0).length, 1);
+  db.on("write", () => {});
+  await assertWarns(null, db, "put", "k", 1, { forTheListener: true });
+});
+
+inDatabase("clear refuses what would widen it", async (db) => {
+  await db.put("b", 1);
+  for (const args of [["a", "b"], [{ gte: "a", end: "b" }], [{ limit: "0" }], ["b", { limit: 0 }]]) {
+    await assert.rejects(db.clear(...args), { code: "ASHLAR_INVALID_ARGUMENT" });
+  }
+  assert.equal(await db.get("b"), 1);
+  await nextTurn();
+  messages.length = 0;
+});
+
+test("a value that changes on its way warns", withDatabase(async (db) => {
+  const json = { valueEncoding: "json" };
+  await assertWarns(/\[object Object\]/, db, "put", "k", { a: 1 });
+  await assertWarns(/\[object Object\]/, db.sublevel("s"), "put", "k", { a: 1 });
+  await assertWarns(/\[object Object\]/, db.batch(), "put", "k", { a: 1 }, { valueEncoding: "utf8" });
+  await assertWarns(/type Array/, db, "get", ["a", "b"]);
+  for (const value of [NaN, new Set([1]), new Map(), Promise.resolve()]) {
+    await assertWarns(/JSON cannot hold/, db, "put", "k", { value }, json);
+  }
+  await db.put("big:1", '{"id": 700000000000000123}');
+  await assertWarns(/700000000000000100/, db, "get", "big:1", json);
+  await assertWarns(/more digits/, db, "find", "big:");
+  await assertWarns(/more digits/, db, "distinct", "big:", "id");
+  const harmless = { text: "700000000000000123", us: 1767225600000000, third: 1 / 3, large: 1e20,
+    none: null, empty: {}, at: new Date() };
+  await assertWarns(null, db, "put", "k", harmless, json);
+  await assertWarns(null, db, "get", "k", json);
+  await assertWarns(null, db, "put", "k", 5);
+}));
+
+inDatabase("the first conflict with the body's own write warns", async (db) => {
+  const charges = [() => db.increment("credit", -5),
+    () => db.transaction((tx) => tx.increment("credit", -5))];
+  for (const [n, charge] of charges.entries()) {
+    await db.put("credit", 100);
+    const body = vm.runInThisContext(`(charge) => async (tx) => { // ${n}
+      await tx.put("order", await tx.get("credit"));
+      await charge();
+    }`)(charge);
+    const { result, warnings } = await outcomeOf(db, "transaction", body, { retries: 0 });
+    assert.equal(result.code, "ASHLAR_CONFLICT");
+    assert.match(warnings.join(), /its own body/);
+  }
+  await Promise.all(Array.from({ length: 20 }, (_, n) => (n % 2 ? db.increment("n")
+    : db.transaction(async (tx) => tx.put("n", (await tx.get("n") ?? 0) + 1)))));
+  await nextTurn();
+  assert.deepEqual([await db.get("n"), messages], [20, []]);
+});
+
+inDatabase("a loop that feeds itself warns", async (db) => {
+  await db.put("o:1", 1);
+  await db.transaction(async (tx) => {
+    for await (const [key, value] of tx.iterator("o:")) {
+      if (key.length < 20) await tx.put(`o:v2:${key.slice(2)}`, value);
+    }
+  });
+  await nextTurn();
+  assert.match(messages.splice(0).join(), /never end/);
+});
+
+inDatabase("compareAndSet compares documents, and a pair has two forms", async (db) => {
+  await db.put("k", '{"b": 1, "a": 2}', { valueEncoding: "utf8" });
+  assert.equal(await db.compareAndSet("k", undefined, 1), false);
+  assert.equal(await db.compareAndSet("k", { a: 2, b: 1 }, { a: 3 }), true);
+  const found = await db.findOne("k");
+  assert.deepEqual([found, [...found]], [{ key: "k", value: { a: 3 } }, ["k", { a: 3 }]]);
+  await assert.rejects(db.compareAndSet("k", { a: 3 }), { code: "ASHLAR_INVALID_ARGUMENT" });
+  assert.equal(await db.compareAndSet("k", { a: 3 }, undefined), true);
+  assert.equal(await db.findOne("k"), undefined);
+});

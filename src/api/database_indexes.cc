@@ -1,0 +1,78 @@
+// The calls of Database on indexes.
+#include <algorithm>
+#include <thread>
+
+#include "api/database_parts.h"
+#include "ashlar/call_scope.h"
+#include "ashlar/database.h"
+#include "base/try.h"
+#include "filter/collation.h"
+#include "filter/filter_limits.h"
+
+namespace ashlar {
+namespace {
+
+using rpc::Method;
+
+constexpr std::chrono::milliseconds kIndexPollTime{20};
+
+// Succeeds if there is an index of this name and definition, and otherwise returns `refusal`.
+Status keep_index(Database& database, std::string_view name, const IndexOptions& wanted,
+                  const Status& refusal) {
+  for (;; std::this_thread::sleep_for(kIndexPollTime)) {
+    ASHLAR_TRY_ASSIGN(const std::vector<IndexInfo> all, database.indexes());
+    const auto found = std::ranges::find(all, name, &IndexInfo::name);
+    const auto definition = [](const IndexOptions& of) {
+      return std::tie(of.prefix, of.fields, of.unique, of.sparse, of.where, of.collation);
+    };
+    if (found == all.end() || definition(found->options) != definition(wanted)) return refusal;
+    if (!wanted.wait || found->state == IndexState::kReady) return {};
+    if (found->state == IndexState::kFailed) return database.rebuild_index(name);
+    if (CallScope::is_interrupted()) return Status::aborted("the wait was interrupted");
+  }
+}
+
+}  // namespace
+
+Status Database::create_index(std::string_view name, const IndexOptions& options) {
+  ASHLAR_TRY(require_unbound());
+  // Here, because the limits do not apply to stored indexes. The catalogue reports other errors.
+  const Status limits = parse_limited_filter(options.where).status();
+  if (limits.is(StatusCode::kTooLarge)) return limits;
+  // Stored as a locale, which older releases can read.
+  IndexOptions stored = options;
+  stored.collation = locale_of_collation(options.collation);
+  stored.exist_ok = false;
+  const rpc::Call call{.method = Method::kCreateIndex, .key = name, .index = &stored};
+  const InnerCalls inner;
+  if (inner.is_outermost()) parts_->usage->check_call(call);
+  const Status created =
+      engine_ == nullptr ? parts_->delegate->perform(call) : parts_->indexes->create(name, stored);
+  const bool may_exist = options.exist_ok && created.is(StatusCode::kInvalidArgument);
+  return may_exist ? keep_index(*this, name, stored, created) : created;
+}
+
+Status Database::drop_index(std::string_view name) {
+  ASHLAR_TRY(require_unbound());
+  if (engine_ == nullptr) {
+    return parts_->delegate->perform({.method = Method::kDropIndex, .key = name});
+  }
+  return parts_->indexes->drop(name);
+}
+
+Status Database::rebuild_index(std::string_view name) {
+  ASHLAR_TRY(require_unbound());
+  if (engine_ == nullptr) {
+    return parts_->delegate->perform({.method = Method::kRebuildIndex, .key = name});
+  }
+  return parts_->indexes->rebuild(name);
+}
+
+Result<std::vector<IndexInfo>> Database::indexes() const {
+  if (engine_ == nullptr) {
+    return parts_->delegate->ask<std::vector<IndexInfo>>({.method = Method::kIndexes});
+  }
+  return parts_->indexes->list();
+}
+
+}  // namespace ashlar

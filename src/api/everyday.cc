@@ -1,0 +1,117 @@
+// Small calls that save an application work of its own: ids, words, and the index of a duplicate.
+#include <unicode/normalizer2.h>
+#include <unicode/uchar.h>
+#include <unicode/uscript.h>
+
+#include <algorithm>
+#include <atomic>
+#include <new>
+
+#include "ashlar/database.h"
+#include "base/try.h"
+#include "document/utf8.h"
+#include "env/posix/posix_env.h"
+#include "query/upsert.h"
+
+namespace ashlar {
+namespace {
+
+template <typename Target, typename Options>
+Result<std::string> add_to(Target& target, std::string_view prefix, std::string_view value,
+                           const Options& options) {
+  std::string key = std::string(prefix) + new_id();
+  ASHLAR_TRY(target.set(key, value, options));
+  return key;
+}
+
+// A key that holds a collection is not new either.
+Result<bool> inserted(Result<bool> swapped) {
+  return swapped.status().is(StatusCode::kWrongType) ? false : std::move(swapped);
+}
+
+// These scripts have no spaces between words.
+bool is_word_by_itself(UChar32 character) {
+  UErrorCode ignored = U_ZERO_ERROR;
+  const UScriptCode script = uscript_getScript(character, &ignored);
+  return script == USCRIPT_HAN || script == USCRIPT_HIRAGANA || script == USCRIPT_KATAKANA ||
+         script == USCRIPT_THAI || script == USCRIPT_LAO || script == USCRIPT_KHMER ||
+         script == USCRIPT_MYANMAR;
+}
+
+icu::UnicodeString without_case_and_accents(std::string_view text) {
+  // These letters have no decomposition.
+  constexpr std::u16string_view kStroked = u"øłđħı", kPlain = u"oldhi";
+  UErrorCode error = U_ZERO_ERROR;
+  const icu::Normalizer2* const folding = icu::Normalizer2::getNFKCCasefoldInstance(error);
+  const icu::Normalizer2* const decomposing = icu::Normalizer2::getNFDInstance(error);
+  if (U_FAILURE(error)) throw std::bad_alloc();  // nothing else can go wrong for ICU
+  const auto given = icu::UnicodeString::fromUTF8(
+      {text.data(), static_cast<int32_t>(std::min<std::size_t>(text.size(), INT32_MAX / 32))});
+  const icu::UnicodeString parts = decomposing->normalize(folding->normalize(given, error), error);
+  icu::UnicodeString plain;
+  for (int32_t at = 0; at < parts.length(); ++at) {
+    const std::size_t stroked = kStroked.find(parts[at]);
+    if (ublock_getCode(parts[at]) != UBLOCK_COMBINING_DIACRITICAL_MARKS)
+      plain.append(stroked == kStroked.npos ? parts[at] : kPlain[stroked]);
+  }
+  return folding->normalize(plain, error);
+}
+
+}  // namespace
+
+std::string new_id() {
+  static std::atomic<uint64_t> last_us{0};
+  const uint64_t now_us = real_env()->wall_clock_us();
+  uint64_t last = last_us.load();
+  while (!last_us.compare_exchange_weak(last, std::max(now_us, last + 1))) continue;
+  return format_id(std::max(now_us, last + 1), real_env()->random());
+}
+
+std::vector<std::string> words(std::string_view text) {
+  const icu::UnicodeString folded = without_case_and_accents(text);
+  std::vector<std::string> found;
+  bool is_in_word = false;
+  for (int32_t at = 0; at < folded.length(); at = folded.moveIndex32(at, 1)) {
+    const UChar32 character = folded.char32At(at);
+    const uint32_t category = U_GET_GC_MASK(character);
+    const bool is_part =
+        (category & (U_GC_L_MASK | U_GC_N_MASK | (is_in_word ? U_GC_M_MASK : 0))) != 0;
+    const bool is_alone = is_word_by_itself(character);
+    if (is_part && (is_alone || !is_in_word)) found.emplace_back();
+    if (is_part) append_utf8(static_cast<uint32_t>(character), &found.back());
+    is_in_word = is_part && !is_alone;
+  }
+  return found;
+}
+
+// The message is that of duplicate_error() in index/entry_changes.cc, on every target.
+std::string duplicate_index(const Status& status) {
+  constexpr std::string_view kStart = "unique index '";
+  const std::string_view message = status.is(StatusCode::kDuplicate) ? status.message() : "";
+  const std::size_t start = message.find(kStart);
+  const std::size_t end = message.find("': the values ", start);
+  if (end == message.npos || message.starts_with("upsert: ")) return {};
+  return std::string(message.substr(0, end).substr(start + kStart.size()));
+}
+
+Result<std::string> Database::add(std::string_view prefix, std::string_view value,
+                                  const WriteOptions& options) {
+  return add_to(*this, prefix, value, options);
+}
+
+Result<bool> Database::insert(std::string_view key, std::string_view value,
+                              const WriteOptions& options) {
+  return inserted(compare_and_set(key, std::nullopt, value, options));
+}
+
+Result<std::string> Transaction::add(std::string_view prefix, std::string_view value,
+                                     std::chrono::milliseconds ttl) {
+  return add_to(*this, prefix, value, ttl);
+}
+
+Result<bool> Transaction::insert(std::string_view key, std::string_view value,
+                                 std::chrono::milliseconds ttl) {
+  return inserted(compare_and_set(key, std::nullopt, value, ttl));
+}
+
+}  // namespace ashlar

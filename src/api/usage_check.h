@@ -1,0 +1,59 @@
+// Checks the calls that a program makes on one database, and delivers the warnings.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_set>
+
+#include "ashlar/database.h"
+#include "txn/delegate.h"
+#include "txn/usage.h"
+
+namespace ashlar {
+
+// Ownership: shared by the database and by its ranges that have failed, which only call warn().
+// Threads:   any.
+class UsageCheck final : public UsageSink {
+ public:
+  using CountMatches = std::function<Result<uint64_t>(std::string_view filter)>;
+
+  explicit UsageCheck(Logger logger) : logger_(std::move(logger)) {}
+  void attach(const Database* database) { database_ = database; }
+
+  // To the thread's WarningScope, or else once to the logger.
+  void warn(Warning warning) override;
+  bool is_stored(std::string_view key) override;
+
+  void check_call(const rpc::Call& call);
+  void check_prefix(std::string_view prefix) {
+    if (prefix.ends_with('*') || prefix.ends_with('%')) [[unlikely]]
+      warn_of(check_wildcard(prefix));
+  }
+  void warn_of(std::optional<Warning> warning) {
+    if (warning) warn(*std::move(warning));
+  }
+  // Refuses an update or deletion that excludes keys by a field which no document has. `count`
+  // looks for one match where the call will run.
+  Status check_exclusions(const rpc::Call& call, const CountMatches& count);
+  // After a query: compares its conditions with the first values that have its prefix. It reads
+  // them outside any transaction, and only once for a condition that proves harmless.
+  void check_result(const rpc::Call& call, bool is_empty);
+
+ private:
+  bool is_known(const std::string& subject);
+  // False if it was known, or if there are too many.
+  bool remember(std::string subject);
+  std::optional<Snapshot> leave_bound_transaction() const;
+
+  const Logger logger_;
+  const Database* database_ = nullptr;
+  std::atomic<uint64_t> doubtful_results_{0};
+  std::mutex mutex_;  // guards known_; a check that would wait for it is left out
+  std::unordered_set<std::string> known_;  // harmless or logged
+};
+
+}  // namespace ashlar

@@ -1,0 +1,210 @@
+#include "query/suspicions.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/try.h"
+#include "document/json_text.h"
+#include "filter/filter_limits.h"
+#include "filter/path_text.h"
+#include "query/argument_warnings.h"
+
+namespace ashlar {
+namespace {
+
+constexpr std::size_t kMaximumSuspicions = 16;
+constexpr std::string_view kKeyNames[] = {"key", "Key", "KEY", "_key", "id",
+                                          "Id",  "ID",  "_id", "rowid"};
+constexpr char kAnyTime[] = R"(^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$)";
+constexpr char kNodeTime[] = R"(^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$)";
+constexpr char kObjectText[] = R"(^\s*\{\s*")";
+
+bool has_part(std::string_view text, std::initializer_list<std::string_view> parts) {
+  return std::ranges::any_of(parts, [&](auto part) { return text.find(part) != text.npos; });
+}
+
+// Each is compiled once.
+template <const char* Source>
+FilterNodePtr make_pattern(const SingularPath& path) {
+  static const auto& pattern = *new auto(Pattern::compile(Source, "").value());
+  return make_matches(path, pattern);
+}
+
+bool is_key_name(const SingularPath& path) {
+  return path.steps().size() == 1 && std::ranges::count(kKeyNames, path.steps()[0].name) > 0;
+}
+
+// Whether a condition on $key names keys, of which none has the prefix.
+bool lacks_prefix(const FilterNode& comparison, std::string_view prefix) {
+  const auto has_prefix = [&](const JsonValue& key) { return key.as_text().starts_with(prefix); };
+  if (comparison.op == FilterOperator::kEqual) return !has_prefix(comparison.operand);
+  return !comparison.sorted.empty() && std::ranges::none_of(comparison.sorted, has_prefix);
+}
+
+class Suspicions {
+ public:
+  explicit Suspicions(std::string_view prefix) : prefix_(prefix) {}
+
+  // Recursion is bounded by kMaximumFilterDepth.
+  void visit(const FilterNodePtr& node) {
+    const std::size_t first = found.size();
+    if (first >= kMaximumSuspicions || node->op == FilterOperator::kTrue) return;
+    if (node->op == FilterOperator::kKey) {
+      if (!lacks_prefix(*node->children.front(), prefix_)) return;
+      return add(node, "prefix", make_true(), nothing_,
+                 "$key is compared with a key that lacks the prefix",
+                 "give whole keys, which start with '" + shown_text(prefix_) + "'");
+    }
+    if (node->children.empty()) return visit_condition(node);
+    for (const FilterNodePtr& child : node->children) visit(child);
+    for (std::size_t at = first; node->op == FilterOperator::kAnyElement && at < found.size();
+         ++at) {
+      for (FilterNodePtr* each : {&found[at].condition, &found[at].suspect, &found[at].excuse})
+        *each = make_any_element(node->path, *each);
+    }
+  }
+
+  std::vector<Suspicion> found;
+
+ private:
+  void add(const FilterNodePtr& node, const std::string& kind, FilterNodePtr suspect,
+           FilterNodePtr excuse, std::string problem, std::string advice) {
+    // The rest of a prefix often holds an id.
+    const std::string_view family = prefix_.substr(0, prefix_.find_first_of(":/"));
+    found.push_back({std::string(family) + node->path.to_string() + kind,
+                     node,
+                     std::move(suspect),
+                     std::move(excuse),
+                     {Warning::Kind::kComparison, std::move(problem), std::move(advice)}});
+  }
+
+  void visit_condition(const FilterNodePtr& node) {
+    const std::string name = to_dotted_path(node->path);
+    const std::string field = shown_text(name);
+    const JsonValue& value = node->sorted.empty() ? node->operand : node->sorted.front();
+    if (value.is_null() || node->op == FilterOperator::kSize ||
+        node->op == FilterOperator::kModulo ||
+        (node->sorted.empty() && value.is_array() && value.as_array().empty()))
+      return;
+    const std::string missing = "no document has a field '" + field + "'";
+    if (is_key_name(node->path)) {
+      add(node, "name", make_true(), make_exists(node->path), missing,
+          "to test the key, write $key");
+    } else if (has_part(name, {"__", "(", "<", ">", "="})) {
+      add(node, "name", make_true(), make_exists(node->path), missing,
+          R"(a name holds no operator or function: write {"age": {"$gt": 30}})");
+    }
+    if (node->op == FilterOperator::kAll && value.is_string()) {
+      std::string pattern;
+      for (const char byte : value.as_text())
+        pattern.append(std::string_view("\\/.^$|?*+()[]{}").find(byte) != name.npos ? "\\" : "") +=
+            byte;
+      add(node, "contains", make_type(node->path, ValueType::kString),
+          make_type(node->path, ValueType::kArray),
+          "'contains' and $all look for an element of an array, and " + field + " is a string",
+          "to search within it: " + field + " matches /" + shown_text(pattern) + "/");
+    }
+    add_other_types(node, field, value);
+    if (value.is_string() && value.as_text().find('T') == std::size("2026-05-04") - 1)
+      add_time(node, field, value);
+    if (!node->path.steps().empty()) {
+      add(node, "text", make_pattern<kObjectText>({}), make_type({}, ValueType::kObject),
+          "the values are strings that hold JSON, and have no fields",
+          "store each object itself, not its text");
+    }
+  }
+
+  void add_other_types(const FilterNodePtr& node, const std::string& field,
+                       const JsonValue& value) {
+    using enum ValueType;
+    const auto types = {kBool, kNumber, kString, kArray, kObject};
+    const ValueType given =
+        *std::ranges::find_if(types, [&](ValueType type) { return has_type(value, type); });
+    for (const ValueType stored : {kBool, kNumber, kString}) {
+      if (stored == given) continue;
+      const std::string type(to_string(stored));
+      std::string advice = "compare it with a " + type;
+      if (given == kArray) advice = "for one of several values, write $in";
+      if (given == kObject) advice = "operators start with $, as in $gt";
+      if (given == kNumber && stored == kString)
+        advice = "write \"" + shown_text(to_json(value)) + '"';
+      if (given == kString && has_type(parse_json(value.as_text()).value_or(JsonValue()), stored))
+        advice = "write " + shown_text(value.as_text());
+      add(node, type + std::string(to_string(given)), make_type(node->path, stored),
+          make_type(node->path, given),
+          field + " is a " + type + ", and " + type + "s and " + std::string(to_string(given)) +
+              "s never compare",
+          advice);
+    }
+  }
+
+  void add_time(const FilterNodePtr& node, const std::string& field, const JsonValue& value) {
+    if (!matches(*make_pattern<kAnyTime>({}), value)) return;
+    const FilterNodePtr as_in_node = make_pattern<kNodeTime>(node->path);
+    const bool is_as_in_node = matches(*make_pattern<kNodeTime>({}), value);
+    add(node, is_as_in_node ? "Z" : "time",
+        is_as_in_node ? make_and({make_pattern<kAnyTime>(node->path), make_not(as_in_node)})
+                      : as_in_node,
+        nothing_,
+        field + " holds times in another form than the filter's, and times are compared as text",
+        "store and compare them as 2026-05-04T07:00:00.000Z, as Node, Python without a hook, and "
+        "import --milliseconds do");
+    found.back().condition = nothing_;  // a range finds some of them
+  }
+
+  const std::string_view prefix_;
+  const FilterNodePtr nothing_ = make_not(make_true());
+};
+
+// Recursion is bounded by kMaximumFilterDepth.
+Status add_excluding_key_fields(const FilterNode& node, bool is_negated, std::string_view prefix,
+                                std::vector<std::string>* names) {
+  if (node.op == FilterOperator::kKey && is_negated &&
+      lacks_prefix(*node.children.front(), prefix)) {
+    return Status::invalid_argument(
+        "$key excludes only keys that lack the prefix, and so would spare none; give whole keys");
+  }
+  const bool tests_presence = node.op == FilterOperator::kExists || accepts_missing(node);
+  if (is_negated && !tests_presence && is_key_name(node.path))
+    names->push_back(node.path.steps()[0].name);
+  if (node.op == FilterOperator::kAnyElement) return {};
+  for (const FilterNodePtr& child : node.children) {
+    ASHLAR_TRY(add_excluding_key_fields(*child, is_negated != (node.op == FilterOperator::kNot),
+                                        prefix, names));
+  }
+  return {};
+}
+
+}  // namespace
+
+Suspicion::Verdict Suspicion::judge(const std::vector<JsonValue>& documents) const {
+  const auto finds = [&](const FilterNodePtr& filter) {
+    return std::ranges::any_of(documents,
+                               [&](const JsonValue& each) { return matches(*filter, each); });
+  };
+  if (!finds(suspect) || finds(excuse)) return Verdict::kHarmless;
+  return finds(condition) ? Verdict::kHarmlessWithThisValue : Verdict::kMistake;
+}
+
+bool may_match_wrongly(std::string_view filter) {
+  return has_part(filter, {"contains", "$all", "Z\"", "Z'", ":00\"", ":00'"});
+}
+
+std::vector<Suspicion> suspicions_of(std::string_view prefix, std::string_view filter) {
+  Suspicions suspicions(prefix);
+  suspicions.visit(parse_limited_filter(filter).value_or(Filter()).shared_root());
+  return std::move(suspicions.found);
+}
+
+Result<std::vector<std::string>> excluding_key_fields(std::string_view prefix,
+                                                      std::string_view filter) {
+  std::vector<std::string> names;
+  if (has_part(filter, {"$n", "!=", "<>", "not", "NOT", "Not"}) &&
+      has_part(filter, {"ey", "EY", "id", "Id", "ID"})) {
+    const Filter parsed = parse_limited_filter(filter).value_or(Filter());
+    ASHLAR_TRY(add_excluding_key_fields(parsed.root(), false, prefix, &names));
+  }
+  return names;
+}
+
+}  // namespace ashlar

@@ -1,0 +1,40 @@
+// Finds the conditions of a filter that cannot hold for documents like the stored ones.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "ashlar/warnings.h"
+#include "filter/filter_node.h"
+
+namespace ashlar {
+
+// So many of the first values with a prefix are enough to judge by, or so many bytes of them.
+inline constexpr std::size_t kSampledValues = 100;
+inline constexpr std::size_t kSampledBytes = std::size_t{1} << 20;
+
+// A condition is a mistake if some document matches `suspect`, and none `excuse` or `condition`.
+struct Suspicion {
+  enum class Verdict : unsigned char { kHarmless, kHarmlessWithThisValue, kMistake };
+  Verdict judge(const std::vector<JsonValue>& documents) const;
+
+  std::string subject;  // the same for conditions that differ only in their values
+  FilterNodePtr condition;
+  FilterNodePtr suspect;
+  FilterNodePtr excuse;
+  Warning warning;
+};
+
+// Whether a filter can be mistaken although its query finds something. Cheaper than parsing it.
+bool may_match_wrongly(std::string_view filter);
+// None if the filter does not parse.
+std::vector<Suspicion> suspicions_of(std::string_view prefix, std::string_view filter);
+
+// The fields such as `key` and `id` by which a filter excludes documents. If no document has one, a
+// change would spare none. kInvalidArgument if it excludes a $key that lacks the prefix.
+Result<std::vector<std::string>> excluding_key_fields(std::string_view prefix,
+                                                      std::string_view filter);
+
+}  // namespace ashlar

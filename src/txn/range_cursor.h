@@ -1,0 +1,100 @@
+// Cursors that show the rows of a range.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <utility>
+
+#include "ashlar/call_scope.h"
+#include "ashlar/query.h"
+#include "base/best_effort.h"
+#include "txn/usage.h"
+
+namespace ashlar {
+
+// kAborted if the thread's CallScope asks for that.
+inline Result<uint64_t> count_rows(Cursor& cursor) {
+  constexpr uint64_t kRowsBetweenPolls = 1 << 16;
+  uint64_t count = 0;
+  for (; cursor.valid(); cursor.next()) {
+    if (++count % kRowsBetweenPolls == 0 && CallScope::is_interrupted())
+      return Status::aborted("interrupted");
+  }
+  return cursor.status().ok() ? Result<uint64_t>(count) : cursor.status();
+}
+
+template <typename Range>
+class RangeCursor : public DocumentCursor {
+ public:
+  explicit RangeCursor(Range range) : range_(std::move(range)) { show(); }
+
+  void next() override {
+    valid_ = false;  // if memory runs out
+    ++range_.begin();
+    show();
+  }
+  const Status& status() const override { return range_.status(); }
+  std::string resume_token() const override {
+    if constexpr (std::is_same_v<Range, DocumentRange>) return range_.resume_token();
+    return {};
+  }
+
+ private:
+  void show() {
+    valid_ = range_.begin() != range_.end();
+    if (!valid_) {
+      entry_ = {};
+    } else if constexpr (std::is_same_v<Range, KeyRange>) {
+      entry_.key = *range_.begin();
+    } else if constexpr (std::is_same_v<Range, JsonRange>) {
+      entry_.value = *range_.begin();
+    } else {
+      entry_ = *range_.begin();
+    }
+  }
+
+  Range range_;
+};
+
+// Warns if the range has ended in an error that its reader never asked for.
+template <typename Range>
+class ReportingCursor : public RangeCursor<Range> {
+  using Base = RangeCursor<Range>;
+
+ public:
+  ReportingCursor(Range range, UsageSink& sink) : Base(std::move(range)), sink_(sink) {
+    note_end();
+  }
+  ReportingCursor(const ReportingCursor&) = delete;
+  ReportingCursor& operator=(const ReportingCursor&) = delete;
+  ~ReportingCursor() override {
+    if (unread_ == nullptr) return;
+    best_effort([this] {
+      unread_->warn(
+          {Warning::Kind::kArgument,
+           "a range ended in an error that was not read (" + Base::status().to_string() + ")",
+           "check status() after the loop"});
+    });
+  }
+
+  void next() override {
+    Base::next();
+    note_end();
+  }
+  const Status& status() const override {
+    unread_ = nullptr;
+    return Base::status();
+  }
+
+ private:
+  void note_end() {
+    if (!this->valid_ && !Base::status().ok()) unread_ = sink_.shared_from_this();
+  }
+
+  UsageSink& sink_;
+  mutable std::shared_ptr<UsageSink> unread_;  // a range that has failed may outlive its database
+};
+
+}  // namespace ashlar

@@ -1,0 +1,90 @@
+// What the checks of a program's calls keep track of. Their results are those of ashlar/warnings.h.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <unordered_set>
+#include <utility>
+#include <vector>
+
+#include "ashlar/warnings.h"
+
+namespace ashlar {
+
+// Takes the warnings about the calls on one database. Threads: any.
+class UsageSink : public std::enable_shared_from_this<UsageSink> {
+ public:
+  virtual ~UsageSink() = default;
+  virtual void warn(Warning warning) = 0;
+  // Looks outside any transaction. True if in doubt.
+  virtual bool is_stored(std::string_view key) = 0;
+};
+
+// Marks the calls that the library makes for another call, or for a guest. Those are not checked.
+class InnerCalls {
+ public:
+  InnerCalls() = default;
+  ~InnerCalls() { are_running_ = were_running_; }
+  InnerCalls(const InnerCalls&) = delete;
+  InnerCalls& operator=(const InnerCalls&) = delete;
+
+  bool is_outermost() const { return !were_running_; }
+
+ private:
+  static inline thread_local constinit bool are_running_ = false;
+  const bool were_running_ = std::exchange(are_running_, true);
+};
+
+// A forward range without a limit, in a transaction that may write.
+struct OpenLoop {
+  const std::string_view* position = nullptr;  // its cursor's key
+  std::string end;
+  std::unordered_set<std::string> written_ahead{};
+  bool is_checked = false;
+};
+
+struct TransactionUsage {
+  // Also tells OutsideWrites.
+  void note_write(std::string_view key, bool may_add = false);
+  // Warns of a loop that is at a key which it has added, and adds another one ahead of itself.
+  void note_set(std::string_view key);
+
+  UsageSink* sink = nullptr;  // null if the library has begun the transaction
+  bool may_write = false;
+  std::vector<OpenLoop*> loops;
+};
+
+// Records the keys that its thread writes outside one transaction, during an attempt of transact().
+class OutsideWrites {
+ public:
+  explicit OutsideWrites(const TransactionUsage* own) : own_(own) {}
+  ~OutsideWrites() { innermost_ = outer_; }
+  OutsideWrites(const OutsideWrites&) = delete;
+  OutsideWrites& operator=(const OutsideWrites&) = delete;
+
+  static bool are_recorded() { return innermost_ != nullptr; }
+  // An empty key stands for any. `writer` is null for a call on a database.
+  static void note(std::string_view key, const TransactionUsage* writer = nullptr) {
+    for (auto* at = innermost_; at != nullptr && (writer == nullptr || at->own_ != writer);
+         at = at->outer_) {
+      if (at->keys_.size() < kMaximumKeys) at->keys_.emplace_back(key);
+    }
+  }
+  const std::vector<std::string>& keys() const { return keys_; }
+
+ private:
+  static constexpr std::size_t kMaximumKeys = 1000;
+
+  static inline thread_local constinit OutsideWrites* innermost_ = nullptr;
+  const TransactionUsage* const own_;
+  OutsideWrites* const outer_ = std::exchange(innermost_, this);
+  std::vector<std::string> keys_;
+};
+
+inline void TransactionUsage::note_write(std::string_view key, bool may_add) {
+  if (sink != nullptr) OutsideWrites::note(key, this);
+  if (may_add && !loops.empty()) note_set(key);
+}
+
+}  // namespace ashlar

@@ -1,0 +1,92 @@
+// Gives examples/blog/blog.h the calls of blog.py. Each line of standard input is a call's name and
+// its arguments, and gets a line with {"result": …} or {"taken": …}.
+//
+//   blog_runner TARGET
+#include <iostream>
+
+#include "blog.h"
+
+namespace {
+
+using ashlar::Json;
+
+blog::Time time_of(const Json& milliseconds) {
+  return blog::Time(std::chrono::milliseconds(milliseconds.get<int64_t>()));
+}
+
+Json shown(const ashlar::Keyed<blog::Article>& article) {
+  Json members = nlohmann::json(article.value);
+  members.erase("words");
+  members["id"] = article.key;
+  return members;
+}
+
+Json read(blog::Blog& site, const std::string& call, const Json& a) {
+  if (call == "count") return site.count(a.value("tag", ""));
+  if (call == "top_tags") return site.top_tags();
+  if (call == "log_in") {
+    const auto user = site.log_in(a.at("mail"));
+    return user ? Json(*user) : Json();
+  }
+  Json rows = Json::array();
+  if (call == "article") {
+    const auto found = site.article(a.at("slug"));
+    if (!found) return nullptr;
+    for (const auto& comment : site.comments(found->key))
+      rows.push_back(Json(nlohmann::json(comment.value)));
+    Json whole = shown(*found);
+    whole["comments"] = rows;
+    return whole;
+  }
+  for (const blog::Row& row :
+       site.page(a.at("reader"), a.value("number", 1U),
+                 {a.value("tag", ""), a.value("author", ""), a.value("word", ""),
+                  a.value("followed", false), a.value("liked", false)})) {
+    rows.push_back(shown(row.article));
+    rows.back().erase("body");
+    rows.back().update({{"name", row.name}, {"liked", row.liked}, {"followed", row.followed}});
+  }
+  return rows;
+}
+
+Json run(blog::Blog& site, const std::string& call, const Json& a) {
+  if (call == "register") return site.register_user(nlohmann::json(a).get<blog::User>());
+  if (call == "post")
+    return site.post(nlohmann::json(a).get<blog::Article>(), time_of(a.at("now")));
+  if (call == "like") return site.like(a.at("reader"), a.at("article"));
+  if (call == "take_job") {
+    const auto job = site.take_job(time_of(a.at("now")));
+    return job ? Json::array({job->key, job->value.article}) : Json();
+  }
+  if (call == "follow") {
+    site.follow(a.at("reader"), a.at("author"));
+  } else if (call == "comment") {
+    site.comment(a.at("article"), {a.at("author"), a.at("text")});
+  } else if (call == "delete") {
+    site.remove(a.at("article"));
+  } else if (call == "finish_job") {
+    site.finish_job(a.at("job"));
+  } else {
+    return read(site, call, a);
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+  const auto database = blog::must(ashlar::Database::connect(argc > 1 ? argv[1] : ""));
+  blog::Blog site(*database);
+  for (std::string line; std::getline(std::cin, line); std::cout.flush()) {
+    const Json request = Json::parse(line);
+    try {
+      std::cout << Json{{"result", run(site, request.at(0), request.at(1))}} << "\n";
+    } catch (const blog::Taken& taken) {
+      std::cout << Json{{"taken", taken.what()}} << "\n";
+    }
+  }
+  return 0;
+} catch (const std::exception& error) {
+  std::cerr << error.what() << "\n";
+  return 1;
+}
