@@ -44,8 +44,14 @@ class Connection:
         return self.pipeline([arguments])[0]
 
     def pipeline(self, commands: Sequence[Sequence[bytes | str | int]]) -> list[Answer]:
+        self.send(commands)
+        return self.receive(len(commands))
+
+    def send(self, commands: Sequence[Sequence[bytes | str | int]]) -> None:
         self.socket.sendall(b"".join(encode(*command) for command in commands))
-        return [self._read() for _ in commands]
+
+    def receive(self, count: int) -> list[Answer]:
+        return [self._read() for _ in range(count)]
 
     def _read(self) -> Answer:
         line = self.file.readline()

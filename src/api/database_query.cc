@@ -5,6 +5,7 @@
 #include "api/database_parts.h"
 #include "ashlar/database.h"
 #include "base/coding.h"
+#include "base/key_prefix.h"
 #include "base/try.h"
 #include "document/json_text.h"
 #include "query/grouping.h"
@@ -186,8 +187,11 @@ std::optional<QueryOptions> adapt_token(const rpc::Call& call) {
   QueryOptions options = *call.query;
   options.after.clear();
   const Result<QuerySpec> spec = QuerySpec::make(call.key, call.value, options);
-  if (spec.ok() && point->shape == shape_of_query(call.key, call.value, options))
+  if (spec.ok() && point->shape == shape_of_query(call.key, call.value, options) &&
+      point->fingerprint != spec->fingerprint()) {
     point->fingerprint = spec->fingerprint();
+    if (!options.sort.empty() && !point->plan.empty()) point->index ^= ResumePoint::kOtherValues;
+  }
   options.after = point->to_text();
   return options;
 }
@@ -225,10 +229,18 @@ Outcome run_query(Target& target, rpc::Call call) {
     ASHLAR_TRY(check->check_exclusions(call, [&](std::string_view filter) {
       return target.count_where(call.key, filter, {.limit = 1});
     }));
+    check->check_result(call, false);  // while the documents are still there
   }
   Outcome outcome = run();
-  if (outcome.status().ok()) check->check_result(call, may_be_empty(outcome, call));
+  const bool is_empty = outcome.status().ok() && may_be_empty(outcome, call);
+  if (is_empty || (outcome.status().ok() && !std::is_same_v<Outcome, Changed>))
+    check->check_result(call, is_empty);
   if constexpr (std::is_same_v<Outcome, DocumentRange>) {
+    if constexpr (std::is_same_v<Target, Transaction>) {
+      outcome =
+          watch_loop(std::move(outcome), DatabaseInternals::state(target), end_of_prefix(call.key),
+                     call.query->sort.empty() && call.query->limit == UINT64_MAX);
+    }
     return Outcome(std::make_unique<ShapedCursor>(
         std::move(outcome), *check, shape_of_query(call.key, call.value, *call.query)));
   } else if constexpr (kIsRange<Outcome>) {

@@ -8,6 +8,7 @@
 #include "api/usage_warning.h"
 #include "document/json_text.h"
 #include "query/argument_warnings.h"
+#include "query/resume_token.h"
 #include "query/suspicions.h"
 
 namespace ashlar {
@@ -15,8 +16,20 @@ namespace {
 
 constexpr std::size_t kMaximumKnown = 10'000;
 // Each check parses the filter again, so after the first ones only a few results are checked.
-constexpr uint64_t kCheckedResults = 500;
-constexpr uint64_t kResultsPerLaterCheck = 1024;
+constexpr uint32_t kCheckedResultsPerShape = 16;
+constexpr uint32_t kResultsPerLaterCheck = 1024;
+
+// Whether the update, or one of its operators, names the field.
+bool changes_field(const JsonValue& update, std::string_view name) {
+  if (!update.is_object()) return false;
+  return std::ranges::any_of(update.as_object(), [&](const auto& member) {
+    const auto& [own, value] = member;
+    if (own == "$sequence" && value.is_array())
+      return std::ranges::any_of(value.as_array(),
+                                 [&](const auto& step) { return changes_field(step, name); });
+    return own == name || (own.starts_with('$') && changes_field(value, name));
+  });
+}
 
 }  // namespace
 
@@ -62,7 +75,7 @@ Status UsageCheck::check_exclusions(const rpc::Call& call, const CountMatches& c
   ASHLAR_TRY_ASSIGN(const auto names, excluding_key_fields(call.key, call.value));
   for (const std::string& name : names) {
     const std::string quoted = '"' + name + '"';
-    const bool fills_it_in = call.operand.find(quoted) != std::string_view::npos;
+    const bool fills_it_in = changes_field(parse_json(call.operand).value_or(JsonValue()), name);
     if (fills_it_in || count("{" + quoted + R"(: {"$exists": true}})").value_or(1) > 0 ||
         count(call.value).value_or(0) == 0)
       continue;
@@ -74,10 +87,13 @@ Status UsageCheck::check_exclusions(const rpc::Call& call, const CountMatches& c
 }
 
 void UsageCheck::check_result(const rpc::Call& call, bool is_empty) {
-  if (call.value.empty() || (!is_empty && !may_match_wrongly(call.value))) return;
-  const uint64_t number = doubtful_results_.fetch_add(1, std::memory_order_relaxed);
-  if (number >= kCheckedResults && number % kResultsPerLaterCheck != 0) return;
-  std::vector<Suspicion> suspicions = suspicions_of(call.key, call.value);
+  std::vector<Suspicion> suspicions = suspicions_of_names(call.key, *call.query);
+  if (suspicions.empty() && (call.value.empty() || (!is_empty && !may_match_wrongly(call.value))))
+    return;
+  const uint64_t shape = shape_of_query(family_of(call.key), call.value, *call.query);
+  const uint32_t number = doubtful_results_.at(shape % doubtful_results_.size())++;
+  if (number >= kCheckedResultsPerShape && number % kResultsPerLaterCheck != 0) return;
+  std::ranges::move(suspicions_of(call.key, call.value), std::back_inserter(suspicions));
   std::erase_if(suspicions, [this](const Suspicion& each) { return is_known(each.subject); });
   if (suspicions.empty()) return;
   const std::optional<Snapshot> outside = leave_bound_transaction();

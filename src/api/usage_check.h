@@ -1,6 +1,7 @@
 // Checks the calls that a program makes on one database, and delivers the warnings.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <functional>
 #include <mutex>
@@ -51,7 +52,7 @@ class UsageCheck final : public UsageSink {
 
   const Logger logger_;
   const Database* database_ = nullptr;
-  std::atomic<uint64_t> doubtful_results_{0};
+  std::array<std::atomic<uint32_t>, 1024> doubtful_results_{};  // by the shape of their queries
   std::mutex mutex_;  // guards known_; a check that would wait for it is left out
   std::unordered_set<std::string> known_;  // harmless or logged
 };

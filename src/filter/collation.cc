@@ -61,7 +61,8 @@ Collation::Collation(std::unique_ptr<const Rules> rules, std::string version)
   ucol_getRules(rules_->collator, &tailoring);
   UErrorCode error = U_ZERO_ERROR;
   ignores_case_ = tailoring == 0 && ucol_getStrength(rules_->collator) <= UCOL_SECONDARY &&
-                  ucol_getAttribute(rules_->collator, UCOL_CASE_LEVEL, &error) == UCOL_OFF;
+                  ucol_getAttribute(rules_->collator, UCOL_CASE_LEVEL, &error) == UCOL_OFF &&
+                  ucol_getAttribute(rules_->collator, UCOL_NUMERIC_COLLATION, &error) == UCOL_OFF;
 }
 
 std::string locale_of_collation(std::string_view name) {

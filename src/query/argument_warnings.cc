@@ -106,8 +106,9 @@ struct ArgumentCheck {
         if (!takes_operators)
           add("merge() stores '" + shown_text(name) + "' as a member", "operators() applies it");
       } else if (name.find_first_of(".[") != name.npos) {
-        add(misread_name(name, R"(a merge patch has no paths: write {"$set": {")" +
-                                   shown_text(name) + "\": ...}}"));
+        add("'" + shown_text(name) + "' is taken as the name of one field",
+            R"(a merge patch has no paths: write {"$set": {")" + shown_text(name) +
+                R"(": ...}}. If a field has that name, set $[')" + shown_text(name) + "'] there");
       }
     }
   }
@@ -170,6 +171,8 @@ std::string shown_text(std::string_view text) {
 
 // A field may well have a name such as "Price (USD)".
 std::optional<Warning> check_field_name(std::string_view name, bool is_ordered, Dialect dialect) {
+  if (name == "$key" && !is_ordered)
+    return misread_name(name, "the key comes with each result, and only filters take $key");
   if (std::ranges::all_of(name, is_plain_byte) || name.starts_with('$') ||
       name.size() > kMaximumCheckedNameBytes)
     return std::nullopt;

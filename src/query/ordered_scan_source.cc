@@ -78,13 +78,20 @@ class SortedTiesSource : public RowSource {
       : node_(node), context_(context), entries_(std::move(entries)) {}
 
   Result<bool> next(Row* row) override {
-    if (sorter_ != nullptr && sorter_->valid()) ASHLAR_TRY(sorter_->next());
+    if (sorter_ != nullptr) ASHLAR_TRY(sorter_->next());
+    if (!std::exchange(has_started_, true)) {
+      ASHLAR_TRY_ASSIGN(has_row_, entries_->next(&row_));
+    }
     while (sorter_ == nullptr || !sorter_->valid()) {
-      if (sorter_ == nullptr) {
-        ASHLAR_TRY_ASSIGN(has_row_, entries_->next(&row_));
-      }
+      sorter_ = nullptr;
       if (!has_row_) return false;
-      ASHLAR_TRY(sort_ties());
+      ASHLAR_TRY(advance(row));
+      ASHLAR_TRY_ASSIGN(const std::string_view ties, ordered_values(row->order));
+      if (is_next_among(ties)) {
+        ASHLAR_TRY(sort_ties(std::string(ties), row));
+      } else if (is_due(*row, ties)) {
+        return true;
+      }
     }
     row->begin(sorter_->record().key, sorter_->record().payload);
     return true;
@@ -98,29 +105,43 @@ class SortedTiesSource : public RowSource {
     return values.substr(front.size());
   }
 
-  Status sort_ties() {
+  Status advance(Row* taken) {
+    std::swap(*taken, row_);
+    ASHLAR_TRY(context_.count_row());
+    ASHLAR_TRY_ASSIGN(has_row_, entries_->next(&row_));
+    return {};
+  }
+
+  bool is_next_among(std::string_view ties) const {
+    return has_row_ && ordered_values(row_.order).value_or("") == ties;
+  }
+
+  bool is_due(const Row& row, std::string_view ties) const {
+    const auto& after = context_.spec.after;
+    return !after || row.key > after->key || ordered_values(after->order).value_or("") != ties;
+  }
+
+  // `row` is the first of them.
+  Status sort_ties(const std::string& ties, Row* row) {
     const QuerySpec& spec = context_.spec;
     const bool are_rows = node_.access->exact && !node_.access->may_repeat() && !spec.may_change;
     sorter_ = std::make_unique<ExternalSorter>(
         context_.moment.engine(),
         ExternalSorter::Options{.keep = are_rows ? spec.wanted_rows() : UINT64_MAX});
-    ASHLAR_TRY_ASSIGN(const std::string_view first, ordered_values(row_.order));
-    const std::string ties(first);
-    const bool is_resumed = spec.after && ordered_values(spec.after->order).value_or("") == ties;
-    while (has_row_ && ordered_values(row_.order).value_or("") == ties) {
-      if ((!is_resumed || row_.key > spec.after->key) && sorter_->may_be_kept({}, row_.key))
-        ASHLAR_TRY(sorter_->add({{}, row_.key, row_.order}));
-      ASHLAR_TRY(context_.count_row());
-      ASHLAR_TRY_ASSIGN(has_row_, entries_->next(&row_));
+    for (;;) {
+      if (is_due(*row, ties) && sorter_->may_be_kept({}, row->key))
+        ASHLAR_TRY(sorter_->add({{}, row->key, row->order}));
+      if (!is_next_among(ties)) return sorter_->finish();
+      ASHLAR_TRY(advance(row));
     }
-    return sorter_->finish();
   }
 
   const PlanNode& node_;
   const RunContext& context_;
   const std::unique_ptr<RowSource> entries_;
   std::unique_ptr<ExternalSorter> sorter_;
-  Row row_;  // the first of the next ties
+  Row row_;  // the next entry
+  bool has_started_ = false;
   bool has_row_ = false;
 };
 

@@ -30,8 +30,6 @@ constexpr char kListedKeys[] = "keys";
 // The order of an unsorted query is that of its plan, so all of its pages are planned alike: as for
 // this many rows, whatever they skip.
 constexpr double kPlannedPageRows = 1000;
-// Marks the tokens of IndexOrder::orders_ties. An older release refuses them.
-constexpr uint64_t kOrderedTiesSalt = 0x9e3779b97f4a7c15;
 // The plan for a filter that no document matches.
 constexpr char kNothing[] = "nothing";
 
@@ -90,7 +88,14 @@ class Planner {
   Status add_plans() {
     for (const AccessPtr& access : accesses_) ASHLAR_TRY(add_index_scan(access));
     if (finds_few_) return {};
-    add_scan();
+    // Estimates change between unsorted pages, so the choice should not depend on them.
+    const bool is_page = spec_.sort.empty() &&
+                         (spec_.skip > 0 || (spec_.page_rows > 0 && spec_.page_rows != UINT64_MAX));
+    const auto decides = [](const AccessPtr& access) {
+      return access->exact && access->has_bounds();
+    };
+    if (!is_page || spec_.after || !forced().empty() || std::ranges::none_of(accesses_, decides))
+      add_scan();
     add_intersections();
     add_indexes_by_key();
     if (!branches_.empty()) add_key_plan("union", Kind::kUnion, branches_, branch_rows_);
@@ -229,10 +234,12 @@ class Planner {
       plan.root->access = documents.access;
       plan.root->order = documents.order;
       cost += sort_cost(results_);
-      // It ends after the ties of its last row, whose number is a guess.
+      // It ends after the ties of its last row.
       if (documents.order.end_field > 0 &&
           documents.order.end_field > documents.access->fixed_fields)
-        cost *= std::min(1.0, (wanted() + std::sqrt(results_)) / std::max(results_, 1.0));
+        cost *= std::min(
+            1.0, wanted() / std::max(results_, 1.0) + ties_in(*documents.access, documents.order) /
+                                                          std::max(documents.access->entries, 1.0));
     } else if (wanted() < results_) {
       cost *= wanted() / results_;  // it ends early
     }
@@ -242,6 +249,14 @@ class Planner {
     }
     plan.cost = start + cost;
     plans_.push_back(std::move(plan));
+  }
+
+  // About how many entries are equal in the fields of the order.
+  double ties_in(const IndexAccess& access, const IndexOrder& order) const {
+    if (access.entries <= wanted()) return access.entries;
+    return std::min(
+        access.entries,
+        IndexReader(access.index, moment_).entries_per_value(order.end_field).value_or(1));
   }
 
   std::optional<RowOrder> order_by_key() const {
@@ -328,7 +343,7 @@ class Planner {
     }
     const uint64_t number = index.order_number();
     const bool is_longer = !spec_.sort.empty() && order.end_field < index.field_count();
-    order.orders_ties = spec_.after ? spec_.after->index == (number ^ kOrderedTiesSalt)
+    order.orders_ties = spec_.after ? spec_.after->index == (number ^ ResumePoint::kOrderedTies)
                                     : order.reverse || order.merged_fields > 0 || is_longer;
     // Each entry is a match of its own, so counting and skipping need no document.
     const bool are_rows = access->exact && !access->may_repeat();
@@ -339,11 +354,11 @@ class Planner {
     if (are_rows && !spec_.sort.empty())
       fetched *= std::min(
           1.0, static_cast<double>(spec_.limit) / std::max(1.0, std::min(wanted(), results_)));
-    const double first_ties = is_longer ? std::sqrt(access->entries) * kEntryCost : 0;
+    const double first_ties = is_longer ? ties_in(*access, order) * kEntryCost : 0;
     add("index " + index.name(), make_documents(access, order, covered),
         access->entries * (kEntryCost + fetched * kFetchCost), start_cost(*access) + first_ties,
         RowOrder::kByIndex, covered);
-    plans_.back().index = order.orders_ties ? number ^ kOrderedTiesSalt : number;
+    plans_.back().index = order.orders_ties ? number ^ ResumePoint::kOrderedTies : number;
     return {};
   }
 

@@ -4,7 +4,9 @@
 
 #include "base/key_space.h"
 #include "base/try.h"
+#include "document/json_order.h"
 #include "index/skipped_documents.h"
+#include "query/field_bounds.h"
 #include "query/planner.h"
 
 namespace ashlar {
@@ -23,6 +25,26 @@ Result<Plan> plan_with_complete_indexes(const QuerySpec& spec, const QueryMoment
   });
   if (removed == 0) return plan;
   return make_plan(spec, complete, *moment.reads);
+}
+
+// With other values in the filter, an index may be read in another way or give no order at all. So
+// its place becomes a sort key, after which every plan can continue.
+Status leave_order_of(const Index& index, QuerySpec* spec) {
+  std::vector<JsonValue> values(index.field_count());
+  std::string_view rest = spec->after->order;
+  for (std::size_t field = 0; field < values.size(); ++field) {
+    ASHLAR_TRY_ASSIGN(values[field], take_order_key(&rest, index.descending(field)));
+  }
+  ResumePoint sorted{
+      .fingerprint = spec->after->fingerprint, .plan = {}, .order = {}, .key = spec->after->key};
+  for (const auto& [path, descending] : spec->sort) {
+    std::size_t field = 0;
+    while (field < values.size() && !same_path(index.path(field), path)) ++field;
+    if (field == values.size()) return {};  // the planner refuses the token
+    append_order_key(values[field], descending, &sorted.order);
+  }
+  spec->after = std::move(sorted);
+  return {};
 }
 
 }  // namespace
@@ -60,6 +82,12 @@ QueryMoment QueryMoment::of(TransactionState& transaction) {
 Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec spec, QueryMoment moment,
                                                   bool is_timed) {
   spec.may_change = moment.may_change;
+  for (const auto& index : moment.indexes) {
+    if (!spec.after || spec.after->plan != "index " + index->name()) continue;
+    const uint64_t marks = spec.after->index ^ index->order_number() ^ ResumePoint::kOtherValues;
+    if ((marks == 0 || marks == ResumePoint::kOrderedTies) && !leave_order_of(*index, &spec).ok())
+      return Status::invalid_argument("no resume token");
+  }
   std::unique_ptr<QueryRun> run(new QueryRun(std::move(spec), std::move(moment)));
   ASHLAR_TRY_ASSIGN(run->plan_, plan_with_complete_indexes(run->spec_, run->moment_));
   ExpiringReads* const reads = run->moment_.expiring_reads;

@@ -21,6 +21,11 @@ namespace ashlar {
 //
 // Threads: as a plain value.
 struct ResumePoint {
+  // These are XORed into `index`, and an older release refuses the result. The first marks
+  // IndexOrder::orders_ties, and the second a token that was made for other values in the filter.
+  static constexpr uint64_t kOrderedTies = 0x9e3779b97f4a7c15;
+  static constexpr uint64_t kOtherValues = 0xc2b2ae3d27d4eb4f;
+
   uint64_t fingerprint = 0;  // QuerySpec::fingerprint()
   // The plan in whose index's order the rest follows, as QueryOptions::plan names it. Empty: by
   // sort key and key, or by key alone, wherever the documents come from.

@@ -17,6 +17,8 @@ constexpr std::string_view kKeyNames[] = {"key", "Key", "KEY", "_key", "id",
                                           "Id",  "ID",  "_id", "rowid"};
 constexpr char kAnyTime[] = R"(^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$)";
 constexpr char kNodeTime[] = R"(^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$)";
+constexpr char kImportedTime[] = R"(:\d\d(\.\d\d?|\.\d{4,})?Z$)";
+constexpr char kTimeWithOffset[] = R"([+-]\d\d:\d\d$)";
 constexpr char kObjectText[] = R"(^\s*\{\s*")";
 
 bool has_part(std::string_view text, std::initializer_list<std::string_view> parts) {
@@ -28,6 +30,10 @@ template <const char* Source>
 FilterNodePtr make_pattern(const SingularPath& path) {
   static const auto& pattern = *new auto(Pattern::compile(Source, "").value());
   return make_matches(path, pattern);
+}
+
+std::string missing_field(std::string_view name) {
+  return "none of the first documents has a field '" + shown_text(name) + "'";
 }
 
 bool is_key_name(const SingularPath& path) {
@@ -51,7 +57,7 @@ class Suspicions {
     if (first >= kMaximumSuspicions || node->op == FilterOperator::kTrue) return;
     if (node->op == FilterOperator::kKey) {
       if (!lacks_prefix(*node->children.front(), prefix_)) return;
-      return add(node, "prefix", make_true(), nothing_,
+      return add(node, "prefix", make_true(), make_not(make_true()),
                  "$key is compared with a key that lacks the prefix",
                  "give whole keys, which start with '" + shown_text(prefix_) + "'");
     }
@@ -64,14 +70,22 @@ class Suspicions {
     }
   }
 
+  void visit_name(const std::string& name, bool descends, const char* advice) {
+    const bool may_be_key = descends && std::ranges::count(kKeyNames, name) > 0;
+    if (!may_be_key && (name.find_first_of(" :") == name.npos || name.starts_with('$') ||
+                        check_field_name(name, true, Dialect::kCpp)))
+      return;
+    const FilterNodePtr exists = make_exists(parse_dotted_path(name).value_or(SingularPath()));
+    add(exists, "name", make_true(), exists, missing_field(name),
+        may_be_key ? "only a reverse range has the last key first" : advice);
+  }
+
   std::vector<Suspicion> found;
 
  private:
   void add(const FilterNodePtr& node, const std::string& kind, FilterNodePtr suspect,
            FilterNodePtr excuse, std::string problem, std::string advice) {
-    // The rest of a prefix often holds an id.
-    const std::string_view family = prefix_.substr(0, prefix_.find_first_of(":/"));
-    found.push_back({std::string(family) + node->path.to_string() + kind,
+    found.push_back({std::string(family_of(prefix_)) + node->path.to_string() + kind,
                      node,
                      std::move(suspect),
                      std::move(excuse),
@@ -86,7 +100,7 @@ class Suspicions {
         node->op == FilterOperator::kModulo ||
         (node->sorted.empty() && value.is_array() && value.as_array().empty()))
       return;
-    const std::string missing = "no document has a field '" + field + "'";
+    const std::string missing = missing_field(name);
     if (is_key_name(node->path)) {
       add(node, "name", make_true(), make_exists(node->path), missing,
           "to test the key, write $key");
@@ -140,20 +154,19 @@ class Suspicions {
 
   void add_time(const FilterNodePtr& node, const std::string& field, const JsonValue& value) {
     if (!matches(*make_pattern<kAnyTime>({}), value)) return;
-    const FilterNodePtr as_in_node = make_pattern<kNodeTime>(node->path);
-    const bool is_as_in_node = matches(*make_pattern<kNodeTime>({}), value);
-    add(node, is_as_in_node ? "Z" : "time",
-        is_as_in_node ? make_and({make_pattern<kAnyTime>(node->path), make_not(as_in_node)})
-                      : as_in_node,
-        nothing_,
+    const FilterNodePtr same_form =
+        matches(*make_pattern<kNodeTime>({}), value) ? make_pattern<kNodeTime>(node->path)
+        : value.as_text().ends_with('Z')             ? make_pattern<kImportedTime>(node->path)
+                                                     : make_pattern<kTimeWithOffset>(node->path);
+    add(node, "time", make_and({make_pattern<kAnyTime>(node->path), make_not(same_form)}),
+        make_not(make_true()),
         field + " holds times in another form than the filter's, and times are compared as text",
         "store and compare them as 2026-05-04T07:00:00.000Z, as Node, Python without a hook, and "
         "import --milliseconds do");
-    found.back().condition = nothing_;  // a range finds some of them
+    found.back().condition = make_not(make_true());  // a range finds some of them
   }
 
   const std::string_view prefix_;
-  const FilterNodePtr nothing_ = make_not(make_true());
 };
 
 // Recursion is bounded by kMaximumFilterDepth.
@@ -182,12 +195,21 @@ Suspicion::Verdict Suspicion::judge(const std::vector<JsonValue>& documents) con
     return std::ranges::any_of(documents,
                                [&](const JsonValue& each) { return matches(*filter, each); });
   };
-  if (!finds(suspect) || finds(excuse)) return Verdict::kHarmless;
-  return finds(condition) ? Verdict::kHarmlessWithThisValue : Verdict::kMistake;
+  if (finds(excuse)) return Verdict::kHarmless;
+  return !finds(suspect) || finds(condition) ? Verdict::kHarmlessSoFar : Verdict::kMistake;
 }
 
 bool may_match_wrongly(std::string_view filter) {
-  return has_part(filter, {"contains", "$all", "Z\"", "Z'", ":00\"", ":00'"});
+  return has_part(
+      filter, {"contains", "$all", "!=", "<>", "$n", "not ", "NOT ", "Z\"", "Z'", ":00\"", ":00'"});
+}
+
+std::vector<Suspicion> suspicions_of_names(std::string_view prefix, const QueryOptions& options) {
+  constexpr const char* kAdvice = "give each field by itself, without a direction in its name";
+  Suspicions suspicions(prefix);
+  for (const auto& [name, descends] : options.sort) suspicions.visit_name(name, descends, kAdvice);
+  for (const std::string& name : options.without) suspicions.visit_name(name, false, kAdvice);
+  return std::move(suspicions.found);
 }
 
 std::vector<Suspicion> suspicions_of(std::string_view prefix, std::string_view filter) {
@@ -199,7 +221,7 @@ std::vector<Suspicion> suspicions_of(std::string_view prefix, std::string_view f
 Result<std::vector<std::string>> excluding_key_fields(std::string_view prefix,
                                                       std::string_view filter) {
   std::vector<std::string> names;
-  if (has_part(filter, {"$n", "!=", "<>", "not", "NOT", "Not"}) &&
+  if (has_part(filter, {"$n", "!=", "<>", "ot", "OT", "oT", "Ot"}) &&
       has_part(filter, {"ey", "EY", "id", "Id", "ID"})) {
     const Filter parsed = parse_limited_filter(filter).value_or(Filter());
     ASHLAR_TRY(add_excluding_key_fields(parsed.root(), false, prefix, &names));

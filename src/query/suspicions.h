@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "ashlar/query.h"
 #include "ashlar/warnings.h"
 #include "filter/filter_node.h"
 
@@ -17,7 +18,7 @@ inline constexpr std::size_t kSampledBytes = std::size_t{1} << 20;
 
 // A condition is a mistake if some document matches `suspect`, and none `excuse` or `condition`.
 struct Suspicion {
-  enum class Verdict : unsigned char { kHarmless, kHarmlessWithThisValue, kMistake };
+  enum class Verdict : unsigned char { kHarmless, kHarmlessSoFar, kMistake };
   Verdict judge(const std::vector<JsonValue>& documents) const;
 
   std::string subject;  // the same for conditions that differ only in their values
@@ -29,6 +30,12 @@ struct Suspicion {
 
 // Whether a filter can be mistaken although its query finds something. Cheaper than parsing it.
 bool may_match_wrongly(std::string_view filter);
+// The rest of a prefix often holds an id.
+inline std::string_view family_of(std::string_view prefix) {
+  return prefix.substr(0, prefix.find_first_of(":/"));
+}
+// Of sort and projection fields such as `_id` and "hash salt", which documents may well have.
+std::vector<Suspicion> suspicions_of_names(std::string_view prefix, const QueryOptions& options);
 // None if the filter does not parse.
 std::vector<Suspicion> suspicions_of(std::string_view prefix, std::string_view filter);
 

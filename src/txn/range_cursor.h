@@ -10,6 +10,7 @@
 #include "ashlar/call_scope.h"
 #include "ashlar/query.h"
 #include "base/best_effort.h"
+#include "txn/delegate.h"
 #include "txn/usage.h"
 
 namespace ashlar {
@@ -96,5 +97,33 @@ class ReportingCursor : public RangeCursor<Range> {
   UsageSink& sink_;
   mutable std::shared_ptr<UsageSink> unread_;  // a range that has failed may outlive its database
 };
+
+// Tells its transaction where it is, for TransactionUsage::note_set().
+template <typename Range>
+class LoopCursor final : public ReportingCursor<Range> {
+ public:
+  LoopCursor(Range range, std::shared_ptr<TransactionState> state, std::string_view end)
+      : ReportingCursor<Range>(std::move(range), *rpc::usage_of(state).sink),
+        state_(std::move(state)),
+        loop_{&this->entry().key, std::string(end)} {
+    rpc::usage_of(state_).loops.push_back(&loop_);
+  }
+  ~LoopCursor() override { std::erase(rpc::usage_of(state_).loops, &loop_); }
+
+ private:
+  const std::shared_ptr<TransactionState> state_;
+  OpenLoop loop_;
+};
+
+template <typename Range>
+Range watch_loop(Range range, const std::shared_ptr<TransactionState>& state, std::string_view end,
+                 bool may_not_end) {
+  const TransactionUsage& usage = rpc::usage_of(state);
+  if (usage.sink == nullptr) return range;
+  if (usage.may_write && may_not_end)
+    return Range(std::make_unique<LoopCursor<Range>>(std::move(range), state, end));
+  if (state != nullptr && range.status().ok()) return range;
+  return Range(std::make_unique<ReportingCursor<Range>>(std::move(range), *usage.sink));
+}
 
 }  // namespace ashlar

@@ -67,34 +67,6 @@ std::unique_ptr<Cursor> open_range(const std::shared_ptr<TransactionState>& stat
   return std::make_unique<RecordingCursor>(state, std::move(bounds));
 }
 
-// Tells its transaction where it is, for TransactionUsage::note_set().
-template <typename Range>
-class LoopCursor final : public ReportingCursor<Range> {
- public:
-  LoopCursor(Range range, std::shared_ptr<TransactionState> state, std::string_view end)
-      : ReportingCursor<Range>(std::move(range), *rpc::usage_of(state).sink),
-        state_(std::move(state)),
-        loop_{&this->entry().key, std::string(end)} {
-    rpc::usage_of(state_).loops.push_back(&loop_);
-  }
-  ~LoopCursor() override { std::erase(rpc::usage_of(state_).loops, &loop_); }
-
- private:
-  const std::shared_ptr<TransactionState> state_;
-  OpenLoop loop_;
-};
-
-template <typename Range>
-Range watched(Range range, const std::shared_ptr<TransactionState>& state, std::string_view end,
-              bool may_not_end) {
-  const TransactionUsage& usage = rpc::usage_of(state);
-  if (usage.sink == nullptr) return range;
-  if (usage.may_write && may_not_end)
-    return Range(std::make_unique<LoopCursor<Range>>(std::move(range), state, end));
-  if (state != nullptr && range.status().ok()) return range;
-  return Range(std::make_unique<ReportingCursor<Range>>(std::move(range), *usage.sink));
-}
-
 void check_prefix(const std::shared_ptr<TransactionState>& state, std::string_view prefix) {
   std::optional<Warning> warning = check_wildcard(prefix);
   UsageSink* const sink = warning ? rpc::usage_of(state).sink : nullptr;
@@ -215,11 +187,11 @@ EntryRange Transaction::range(std::string_view from, std::string_view to, bool r
                               uint64_t limit) {
   const rpc::Call call{
       .method = Method::kRange, .key = from, .value = to, .reverse = reverse, .limit = limit};
-  return watched(state_ == nullptr
-                     ? rpc::delegate_of(state_)->open<EntryRange>(call)
-                     : EntryRange(open_range(
-                           state_, {std::string(from), std::string(to), reverse, limit, true})),
-                 state_, to, !reverse && limit == UINT64_MAX);
+  return watch_loop(state_ == nullptr
+                        ? rpc::delegate_of(state_)->open<EntryRange>(call)
+                        : EntryRange(open_range(
+                              state_, {std::string(from), std::string(to), reverse, limit, true})),
+                    state_, to, !reverse && limit == UINT64_MAX);
 }
 
 EntryRange Transaction::prefix(std::string_view prefix, bool reverse, uint64_t limit) {
@@ -231,7 +203,7 @@ KeyRange Transaction::keys(std::string_view prefix, bool reverse, uint64_t limit
   check_prefix(state_, prefix);
   const rpc::Call call{.method = Method::kKeys, .key = prefix, .reverse = reverse, .limit = limit};
   const std::string end = end_of_prefix(prefix);
-  return watched(
+  return watch_loop(
       state_ == nullptr
           ? rpc::delegate_of(state_)->open<KeyRange>(call)
           : KeyRange(open_range(state_, {std::string(prefix), end, reverse, limit, true, true})),

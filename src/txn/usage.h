@@ -66,9 +66,8 @@ class OutsideWrites {
   static bool are_recorded() { return innermost_ != nullptr; }
   // An empty key stands for any. `writer` is null for a call on a database.
   static void note(std::string_view key, const TransactionUsage* writer = nullptr) {
-    for (auto* at = innermost_; at != nullptr && (writer == nullptr || at->own_ != writer);
-         at = at->outer_) {
-      if (at->keys_.size() < kMaximumKeys) at->keys_.emplace_back(key);
+    for (auto* at = innermost_; at != nullptr; at = at->outer_) {
+      if (at->own_ != writer && at->keys_.size() < kMaximumKeys) at->keys_.emplace_back(key);
     }
   }
   const std::vector<std::string>& keys() const { return keys_; }

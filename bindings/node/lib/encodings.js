@@ -1,6 +1,7 @@
 // abstract-level's encodings, with a warning where a key or value changes on its way.
 "use strict";
 
+const { isUtf8 } = require("node:buffer");
 const { types } = require("node:util");
 const { AbstractLevel } = require("abstract-level");
 const { warn } = require("./warnings");
@@ -9,12 +10,13 @@ const FORMATS = { buffer: true, utf8: true, view: true };
 // Written out, the digits let the search skip most of a text.
 const MANY_DIGITS = new RegExp(String.raw`\d`.repeat(16));
 const LARGE_INTEGER = /(?:^|[-:,[\s])(?:9\d{15}|\d{17,})(?![\d.eE])/;
-const STRING_OR_NUMBER = /"(?:[^"\\]+|\\.)*"|-?\d[\d.eE+-]*/g;
-const LOSSY_TAGS = /Map|Set|Promise|RegExp|Error|ArrayBuffer|Generator|Iterator/;
+const STRING_OR_NUMBER = /"[^"]*"|-?\d[\d.eE+-]*/g;
+const LOSSY_TAGS = /Map|Set|Promise|RegExp|Error|\dArray|ArrayBuffer|Generator|Iterator/;
 // Looking into a value costs half as much as encoding it, so later only a sample is checked.
 const CHECKED_VALUES = 1000;
 const VALUES_PER_LATER_CHECK = 64;
-let doubtfulValues = 0;
+const SIGNS_OF_LOSS = ['{"0":', "{}", "null"];
+const doubtfulValues = SIGNS_OF_LOSS.map(() => 0);
 
 const tagOf = (value) => Object.prototype.toString.call(value).slice("[object ".length, -1);
 
@@ -23,7 +25,7 @@ function parseJson(text) {
   if (!MANY_DIGITS.test(text) || !LARGE_INTEGER.test(text)) return value;
   const isChanged = (token) => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) &&
     String(Number(token)) !== token;
-  const changed = String(text).match(STRING_OR_NUMBER)?.find(isChanged);
+  const changed = String(text).replace(/\\./g, "").match(STRING_OR_NUMBER)?.find(isChanged);
   if (changed) {
     warn("an integer has more digits than a JavaScript number keeps", `${changed.slice(0, 40)} is ` +
       `read as ${Number(changed)}: store it as a string, or change the document with update()`);
@@ -34,26 +36,28 @@ function parseJson(text) {
 function checkMember(_name, member) {
   const lost = typeof member === "number" ? !Number.isFinite(member) && String(member)
     : typeof member === "object" && LOSSY_TAGS.test(tagOf(member)) && `a ${tagOf(member)}`;
-  if (lost) warn(`JSON cannot hold ${lost}, so it is stored as null or {}`, "convert it first");
+  if (lost) warn(`JSON cannot hold ${lost}, so it does not come back as it was`, "convert it first");
   return member;
 }
 
 function stringifyJson(value) {
   const text = JSON.stringify(value);
-  if (text === undefined || !(text.includes("null") || text.includes("{}"))) return text;
-  const number = doubtfulValues++;
+  const sign = text === undefined ? -1 : SIGNS_OF_LOSS.findIndex((each) => text.includes(each));
+  if (sign < 0) return text;
+  const number = doubtfulValues[sign]++;
   const isChecked = number < CHECKED_VALUES || number % VALUES_PER_LATER_CHECK === 0;
   return isChecked ? JSON.stringify(value, checkMember) : text;
 }
 
-// Returns `encode`, with a warning for an object that has no faithful text.
-const checkingText = (encode) => (data) => {
-  if (typeof data === "string" || types.isUint8Array(data)) return encode(data);
-  if (Array.isArray(data) || types.isDate(data) || ArrayBuffer.isView(data) ||
+// Returns the `encode` of an encoding, with a warning for an object that has no faithful text.
+const checkingText = ({ encode, format }) => (data) => {
+  if (typeof data === "string") return encode(data);
+  if (Buffer.isBuffer(data) ? format === "utf8" && !isUtf8(data)
+    : types.isUint8Array(data) ? format === "utf8" : Array.isArray(data) || types.isDate(data) || ArrayBuffer.isView(data) ||
     typeof data === "function" || data?.toString === Object.prototype.toString) {
     warn(`a key or value of type ${tagOf(data)} is converted with String()`,
-      `it becomes ${JSON.stringify(String(data).slice(0, 40))}: for documents, pass ` +
-      '{ valueEncoding: "json" } to open() and to each sublevel()');
+      `it becomes ${JSON.stringify(String(data).slice(0, 40))}: pass ` +
+      '{ valueEncoding: "json" }, or "buffer" for bytes, to open() and to each sublevel()');
   }
   return encode(data);
 };
@@ -65,7 +69,7 @@ const ENCODINGS = new Map(["utf8", "buffer", "view", "json"].map((name) => {
   const encoding = plain.valueEncoding(name);
   const checks = name === "json"
     ? { encode: stringifyJson, decode: parseJson }
-    : { encode: checkingText(encoding.encode) };
+    : { encode: checkingText(encoding) };
   return [name, [encoding, Object.assign(Object.create(encoding), checks)]];
 }));
 

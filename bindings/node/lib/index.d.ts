@@ -38,8 +38,9 @@ export type OrderedField = string | Record<string, 1 | -1 | "asc" | "desc">;
 
 /** The database's value type, unless that is text or bytes: queries decode JSON in any case. */
 type Document<V> = unknown extends V ? any : [V] extends [string | Uint8Array] ? any : V;
-/** Other prefixes may hold documents with other members. */
-type OpenDocument<V> = Document<V> & Record<string, any>;
+/** Other prefixes may hold other members, and of a union nothing tells which type a prefix has. */
+type OpenDocument<V, All = V> =
+  V extends unknown ? [All] extends [V] ? Document<V> & Record<string, any> : any : never;
 /** Can also be destructured as [key, value]. */
 export type Pair<K, V> = { key: K; value: V } & Iterable<any>;
 

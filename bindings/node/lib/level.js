@@ -83,6 +83,11 @@ class ChainedBatch extends AbstractChainedBatch {
     super(db, { add: true });
   }
 
+  put(key, value, options = undefined) {
+    if (typeof options !== "object") checkOptions("put", options, OPERATION, this.db);
+    return super.put(key, value, /** @type {any} */ (options));
+  }
+
   _add(operation) {
     checkOptions("batch", operation, OPERATION, this.db);
     if (operation.type === "put") ttlOf(operation.ttl);
@@ -209,7 +214,7 @@ async function whenOpen(level, action) {
   if (level.status === "opening") return level.deferAsync(() => whenOpen(level, action));
   requireOpen(level);
   const result = await action();
-  showWarnings();
+  if (level[kDatabase] === level) showWarnings(); // a transaction shows its own
   return result;
 }
 

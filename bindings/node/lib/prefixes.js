@@ -6,11 +6,9 @@ const { types } = require("node:util");
 const { AbstractSublevel } = require("abstract-level");
 const { invalid, knownOptions } = require("./arguments");
 const { registerCheckedEncodings, withCheckedEncodings } = require("./encodings");
-const { BOUNDS, CLEAR, checkCalls } = require("./signatures");
+const { CLEAR, checkCalls } = require("./signatures");
 const { checkWildcard } = require("./warnings");
 
-// Other libraries narrow a range with these.
-const FOREIGN_BOUNDS = ["start", "end", "from", "to", "min", "max", "stop", "where", "filter"];
 const LAST_CODE_POINT = 0x10ffff;
 
 const isKey = (value) => typeof value === "string" || types.isUint8Array(value);
@@ -51,9 +49,9 @@ function rangeOf(level, given) {
   return range;
 }
 
-// Beside a bound, abstract-level passes unknown options on to listeners. Without one, they are
-// more likely a misspelt bound.
-function checkClearOptions(options, extra) {
+// abstract-level passes unknown options on to listeners. Where the range is open, they are more
+// likely a misspelt bound.
+function checkClearOptions(level, options, extra) {
   if (extra !== undefined && typeof extra !== "function") {
     throw invalid("clear takes one argument, such as { gte, lt } or { prefix, limit }");
   }
@@ -65,8 +63,9 @@ function checkClearOptions(options, extra) {
   if (!Number.isInteger(options.limit ?? 0) && options.limit !== Infinity) {
     throw invalid("limit must be an integer");
   }
-  const has = (name) => name in options;
-  if (!BOUNDS.some(has) || FOREIGN_BOUNDS.some(has)) knownOptions(options, CLEAR);
+  const sides = [["gt", "gte"], ["lt", "lte"]].filter((side) => side.some((name) => name in options));
+  if (sides.length === 2 || (sides.length === 1 && level.listenerCount("clear") > 0)) return;
+  knownOptions(Object.fromEntries(Object.keys(options).map((name) => [name, true])), CLEAR);
 }
 
 /**
@@ -83,7 +82,7 @@ function takingPrefixes(Base) {
 
     async clear(options, extra) {
       const range = rangeOf(this, options);
-      checkClearOptions(isKey(options) ? undefined : options, extra);
+      checkClearOptions(this, isKey(options) ? undefined : options, extra);
       return super.clear(range);
     }
 

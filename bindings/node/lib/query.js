@@ -35,11 +35,11 @@ function requireVisibleMembers(object) {
   const isEnumerable = (name) => Object.prototype.propertyIsEnumerable.call(object, name);
   const symbol = Object.getOwnPropertySymbols(object).find(isEnumerable);
   if (symbol) throw invalid(`a filter cannot have the key ${String(symbol)}; write $or, $gt and so on`);
-  const prototype = Object.getPrototypeOf(object);
-  if (prototype === null || prototype === Object.prototype) return;
-  const isCondition = ([name, member]) => name !== "__proto__" && (member.enumerable || member.get);
-  const inherits = Object.entries(Object.getOwnPropertyDescriptors(prototype)).some(isCondition);
-  if (inherits && Object.keys(object).length === 0) {
+  const isEmpty = Object.keys(object).length === 0;
+  const isCondition = ([name, member]) => name !== "__proto__" && (member.get ? isEmpty
+    : member.enumerable && typeof member.value !== "function" && !Object.hasOwn(object, name));
+  for (let at = object; (at = Object.getPrototypeOf(at)) && at !== Object.prototype;) {
+    if (!Object.entries(Object.getOwnPropertyDescriptors(at)).some(isCondition)) continue;
     throw invalid("a filter's conditions must be its own properties, not getters or inherited ones");
   }
 }

@@ -11,8 +11,7 @@ const READ = ["snapshot", "fillCache", ...ENTRY];
 const DURABILITY = ["sync", "durability"];
 const PUT = ["ttl", ...DURABILITY, ...ENTRY];
 const OPERATION = ["type", "key", "value", "ttl", "sublevel", ...ENTRY];
-const BOUNDS = ["gt", "gte", "lt", "lte"];
-const RANGE = ["prefix", ...BOUNDS, "limit", "reverse"];
+const RANGE = ["prefix", "gt", "gte", "lt", "lte", "limit", "reverse"];
 const ITERATOR = [...RANGE, "keys", "values", "signal", "highWaterMarkBytes", ...READ];
 const CLEAR = [...RANGE, "snapshot", ...DURABILITY, ...ENTRY];
 const OPEN = ["createIfMissing", "errorIfExists", "passive", "timeout", "readOnly", "compression",
@@ -46,9 +45,12 @@ const ADVICE = {
 // Set while a checked call passes its options on, as a sublevel does.
 let isInsideCall = false;
 
-// abstract-level passes other options on to hooks and listeners.
-const hasListeners = (level) =>
-  !level.hooks.prewrite.noop || level.listenerCount("write") + level.listenerCount("clear") > 0;
+// abstract-level passes the other options of its writes on to hooks and listeners.
+function isForListener(level, call, name) {
+  if (call === "clear") return level.listenerCount("clear") > 0;
+  return /^(put|del|batch|write|add)/.test(call) && !/expir|ttl/i.test(name) &&
+    (!level.hooks.prewrite.noop || level.listenerCount("write") > 0);
+}
 
 function checkOptions(call, options, names, level) {
   if (options === undefined || options === null) return;
@@ -61,7 +63,8 @@ function checkOptions(call, options, names, level) {
   }
   for (const name in options) {
     if (names.includes(name) || options[name] === undefined) continue;
-    if (types.isUint8Array(options) || CLASSIC_LEVEL_TUNING.test(name) || (level && hasListeners(level))) return;
+    if (types.isUint8Array(options)) return;
+    if (CLASSIC_LEVEL_TUNING.test(name) || isForListener(level, call, name)) continue;
     warn(`${call}() ignores the option '${name}'`, advice());
   }
   const { limit } = options;
@@ -112,4 +115,4 @@ function checkCalls({ prototype }) {
   }
 }
 
-module.exports = { BOUNDS, CLEAR, OPEN, OPERATION, PUT, checkCalls, checkCount, checkOptions };
+module.exports = { CLEAR, OPEN, OPERATION, PUT, checkCalls, checkCount, checkOptions };

@@ -90,7 +90,10 @@ class Store extends Level {
 
   async add(prefix, value, options) {
     const key = text(prefix, "the prefix") + native.newId();
-    await this.put(key, value, { ...options, keyEncoding: "utf8" });
+    if (!["utf8", "buffer", "view"].includes(this.keyEncoding(options?.keyEncoding).commonName)) {
+      throw invalid("add needs the keyEncoding utf8, buffer or view");
+    }
+    await this.put(key, value, options);
     return key;
   }
 

@@ -23,6 +23,13 @@ const READS = ["get", "getMany", "has", "hasMany", "getCollection", "ttl", "coun
 const WRITES = ["put", "del", "batch", "_batch", "clear", "expire", "persist", "increment",
   "update", "updateWhere", "deleteWhere", "add", "insert", "compareAndSet", "updateOne"];
 
+// A stack trace ends at a promise that several functions wait for, so the warnings come after it.
+async function withWarnings(call) {
+  const result = await call;
+  showWarnings();
+  return result;
+}
+
 class Transaction extends Store {
   static OPTIONS = ["isolation", "readOnly", "durability", "sync", "timeout"];
   static #METHODS = methodsOf(Store, Transaction);
@@ -39,7 +46,7 @@ class Transaction extends Store {
       this.prototype[name] = function (...args) {
         const result = read.apply(this, args);
         this[kWatch].noteRead(result);
-        return result;
+        return withWarnings(result);
       };
     }
   }
@@ -83,6 +90,13 @@ class Transaction extends Store {
     this.#handle = typeof handle === "number" ? handle : await handle;
   }
 
+  // A new sublevel holds back its calls until it has opened.
+  _sublevel(name, options) {
+    const sublevel = super._sublevel(name, options);
+    this[kWatch].noteRead(sublevel.open({ passive: true }));
+    return sublevel;
+  }
+
   // Must not throw: abstract-level would then take the transaction to be open again.
   async _close() {
     const byClosingDatabase = !this[kEndedByCaller] && this[kDatabase].status === "closing";
@@ -115,7 +129,7 @@ class Transaction extends Store {
   }
 
   async commit() {
-    if (this[kWatch].pendingReads.size > 0) await this[kAwaitCalls]();
+    if (this[kWatch].pendingReads.size + this.#pendingWrites.size > 0) await this[kAwaitCalls]();
     requireOpen(this);
     this.#commits = true;
     this.#unseenWrites ??= [...this.#pendingWrites];
@@ -144,9 +158,7 @@ class Transaction extends Store {
     this.#pendingWrites.add(write);
     if (this.status === "open") this.#unseenWrites?.push(write);
     try {
-      const result = await write;
-      showWarnings();
-      return result;
+      return await withWarnings(write);
     } catch (error) {
       if (this.status === "open") await nextTurn();
       throw error;

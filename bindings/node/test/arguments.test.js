@@ -97,11 +97,13 @@ inDatabase("ignored options say what is taken, once for each place", async (db) 
   assert.equal(messages.splice(0).length, 1);
   db.on("write", () => {});
   await assertWarns(null, db, "put", "k", 1, { forTheListener: true });
+  await assertWarns(/'expireIn'/, db, "put", "k", 1, { expireIn: 5 });
 });
 
 inDatabase("clear refuses what would widen it", async (db) => {
   await db.put("b", 1);
-  for (const args of [["a", "b"], [{ gte: "a", end: "b" }], [{ limit: "0" }], ["b", { limit: 0 }]]) {
+  for (const args of [["a", "b"], [{ gte: "a", end: "b" }], [{ limit: "0" }], ["b", { limit: 0 }],
+    [{ gte: "a", Lt: "b" }], [{ key: undefined }]]) {
     await assert.rejects(db.clear(...args), { code: "ASHLAR_INVALID_ARGUMENT" });
   }
   assert.equal(await db.get("b"), 1);
@@ -112,10 +114,14 @@ inDatabase("clear refuses what would widen it", async (db) => {
 test("a value that changes on its way warns", withDatabase(async (db) => {
   const json = { valueEncoding: "json" };
   await assertWarns(/\[object Object\]/, db, "put", "k", { a: 1 });
-  await assertWarns(/\[object Object\]/, db.sublevel("s"), "put", "k", { a: 1 });
+  const sublevel = db.sublevel("s");
+  await sublevel.open();
+  await assertWarns(/\[object Object\]/, sublevel, "put", "k", { a: 1 });
+  await assertWarns(/"buffer" for bytes/, db, "put", "k", Buffer.of(255));
+  await assertWarns(/in place of its options/, db.batch(), "put", "k", "v", 5000);
   await assertWarns(/\[object Object\]/, db.batch(), "put", "k", { a: 1 }, { valueEncoding: "utf8" });
   await assertWarns(/type Array/, db, "get", ["a", "b"]);
-  for (const value of [NaN, new Set([1]), new Map(), Promise.resolve()]) {
+  for (const value of [NaN, new Set([1]), new Map(), Promise.resolve(), Uint8Array.of(1)]) {
     await assertWarns(/JSON cannot hold/, db, "put", "k", { value }, json);
   }
   await db.put("big:1", '{"id": 700000000000000123}');
@@ -123,7 +129,7 @@ test("a value that changes on its way warns", withDatabase(async (db) => {
   await assertWarns(/more digits/, db, "find", "big:");
   await assertWarns(/more digits/, db, "distinct", "big:", "id");
   const harmless = { text: "700000000000000123", us: 1767225600000000, third: 1 / 3, large: 1e20,
-    none: null, empty: {}, at: new Date() };
+    none: null, empty: {}, at: new Date(), long: ` 12345678901234567890 ${"a\n".repeat(3e6)}` };
   await assertWarns(null, db, "put", "k", harmless, json);
   await assertWarns(null, db, "get", "k", json);
   await assertWarns(null, db, "put", "k", 5);
@@ -168,4 +174,24 @@ inDatabase("compareAndSet compares documents, and a pair has two forms", async (
   await assert.rejects(db.compareAndSet("k", { a: 3 }), { code: "ASHLAR_INVALID_ARGUMENT" });
   assert.equal(await db.compareAndSet("k", { a: 3 }, undefined), true);
   assert.equal(await db.findOne("k"), undefined);
+});
+
+inDatabase("calls that were not awaited are committed whole, also in a new sublevel", async (db) => {
+  await db.transaction(async (tx) => {
+    await tx.put("a", 1);
+    ["b", "c"].forEach(async (key) => {
+      const sublevel = tx.sublevel("s");
+      await sublevel.put(key, await sublevel.get(key) ?? "1");
+    });
+  });
+  const tx = await db.begin();
+  ["d", "e"].forEach((key) => tx.put(key, 1).then(() => tx.put(key + key, 1)));
+  await tx.commit();
+  assert.deepEqual(await db.keys().all(), ["!s!b", "!s!c", "a", "d", "dd", "e", "ee"]);
+});
+
+inDatabase("a filter with inherited conditions is refused", async (db) => {
+  const partly = Object.assign(Object.create({ age: 21 }), { name: "a" });
+  const deep = Object.create(Object.create({ get age() { return 21; } }));
+  for (const filter of [partly, deep]) await assert.rejects(db.deleteWhere("", filter), /own prop/);
 });

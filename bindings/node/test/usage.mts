@@ -29,6 +29,8 @@ export async function use(): Promise<unknown[]> {
     // @ts-expect-error: an age is a number
     found.age.toUpperCase();
   }
+  const mixed = await open<string, User | { title: string }>("mixed");
+  const users: Array<[string, User]> = await mixed.find("user:").all();
   for await (const [, found] of (await open("text")).find("user:")) found.any.thing();
   // @ts-expect-error: a User has no such member
   (await db.updateOne("user:", {}, { age: 2 }))?.value.nmae;
@@ -49,5 +51,5 @@ export async function use(): Promise<unknown[]> {
   // @ts-expect-error: a deletion needs a filter
   await db.deleteWhere("user:");
   await db.deleteWhere("user:", {}, { inBatches: true, job: "all", progress: (n) => n.toFixed() });
-  return [level, first, counts, user, age, entries, groups, taken, bytes];
+  return [level, users, first, counts, user, age, entries, groups, taken, bytes];
 }

@@ -17,6 +17,15 @@ def is_instance(value: object, module: str, name: str) -> bool:
     return isinstance(value, getattr(sys.modules.get(module), name, ()))
 
 
+def model_form(own: Any, as_json: Any) -> Any:
+    """Takes pydantic's JSON form only for the types that have no form here."""
+    if isinstance(own, dict) and isinstance(as_json, dict) and len(own) == len(as_json):
+        return dict(zip(as_json, map(model_form, own.values(), as_json.values())))
+    if isinstance(own, (list, tuple)) and isinstance(as_json, list):
+        return list(map(model_form, own, as_json))
+    return as_json if common_form(own) is own else own
+
+
 def common_form(value: Any) -> Any:
     """Returns `value` itself if it has none."""
     if isinstance(value, (datetime.date, datetime.time)):
@@ -28,7 +37,9 @@ def common_form(value: Any) -> Any:
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     if is_instance(value, "pydantic.main", "BaseModel"):
-        return value.model_dump() if hasattr(value, "model_dump") else value.dict()
+        if hasattr(value, "model_dump"):
+            return model_form(value.model_dump(), value.model_dump(mode="json"))
+        return model_form(value.dict(), sys.modules["json"].loads(value.json()))
     if isinstance(value, (set, frozenset)):
         try:
             return sorted(value)

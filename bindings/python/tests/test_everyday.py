@@ -2,6 +2,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import pickle
 import signal
 import subprocess
@@ -119,16 +120,18 @@ def test_a_time_from_import_python_or_node_is_found_by_the_others(tmp_path):
         assert db.count_where("new:", {"at": at}) == 3
         with pytest.warns(ashlar.ComparisonWarning, match="another form"):
             assert db.count_where("old:", {"at": at}) == 0
+        with pytest.warns(ashlar.ComparisonWarning, match="another form"):
+            assert db.count_where("old:", {"at": at.astimezone(timezone.utc).isoformat()}) == 0
 
 
 def test_encode_common_takes_sets_and_models(target):
     db = target.open(encode=ashlar.encode_common)
     db["sets"] = [{3, 1, 2}, frozenset({"a", 1})]
     assert db["sets"] == [[1, 2, 3], ["a", 1]]
-    model = pytest.importorskip("pydantic").create_model("User", tags=(set[str], ...), at=(
-        datetime, ...))
-    db["user"] = model(tags={"b", "a"}, at=NOON)
-    assert db["user"] == {"tags": ["a", "b"], "at": NOON.isoformat()}
+    model = pytest.importorskip("pydantic").create_model(
+        "User", tags=(set[str], ...), at=(datetime, ...), home=(pathlib.Path, ...))
+    db["user"] = model(tags={"b", "a"}, at=NOON, home="/a")
+    assert db["user"] == {"tags": ["a", "b"], "at": NOON.isoformat(), "home": "/a"}
 
 
 def queue_jobs(db):

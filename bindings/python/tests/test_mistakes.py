@@ -102,6 +102,9 @@ def test_a_loop_that_feeds_itself_warns(db):
     with pytest.warns(ashlar.TransactionWarning, match="never end"), db.transaction() as tx:
         for key, value in itertools.islice(tx.items("o:"), 10):
             tx["o:v2:" + key[2:]] = value
+    with pytest.warns(ashlar.TransactionWarning, match="never end"), db.transaction() as tx:
+        for key, value in itertools.islice(tx.find("o:"), 100):
+            tx["o:w:" + key[2:]] = value
     with warnings.catch_warnings(action="error"), db.transaction() as tx:
         for key, value in tx.items("o:"):
             tx[key] = tx["p:" + key] = value + 1
@@ -114,6 +117,21 @@ def test_a_warning_comes_once_for_each_place(db):
             db.count_where("u:", {"zip": number})
             db.find_one("u:", {"zip": number})
     assert [each.filename for each in caught] == [__file__] * 2
+
+
+def test_earlier_right_calls_do_not_use_up_the_checks(db):
+    assert not db.find("u:", 'title contains "lamp"')
+    db.update({"u:1": {"title": "a lamp", "age": 21}, "u:2": {"title": "a desk", "age": 30}})
+    for number in range(2000):
+        db.find_one("u:", {"age": 100 + number})
+    for words, call in [("matches /lamp/", lambda: db.find("u:", 'title contains "lamp"')),
+                        ("reverse range", lambda: db.find("u:", sort=[("_id", -1)])),
+                        ("by itself", lambda: db.find("u:", without="title age")),
+                        ("write 21", lambda: db.delete_where("u:", 'age != "21"', limit=1))]:
+        with pytest.warns(ashlar.ComparisonWarning, match=words):
+            call()
+    with pytest.raises(ashlar.InvalidArgumentError, match="spare none"):
+        db.update_where("u:", 'id nOt in ("u:2")', {"$set": {"owner": {"id": 7}}})
 
 
 def test_a_timestamp_as_a_ttl_and_durability_in_a_transaction_warn(db):

@@ -130,6 +130,27 @@ def test_a_token_continues_a_filter_with_other_values(db):
         db.create_index("published", "d:", "published", exist_ok=True)
 
 
+def test_other_values_continue_after_the_same_place_under_every_index(db):
+    rows = fill(db, random.Random(2), 300)
+    lists = [[1], [2], [0, 1], [1, 2, 3]]
+    for (field, sort, plan), first, second in itertools.product(
+            [("a", ["-a"], "index a"), ("a", ["b"], "index ab"), ("a", ["-a", "b"], "index ab"),
+             ("tags", ["-b"], "")], lists, lists):
+        def where(values):
+            return {field: {"$in": ["wxyz"[n] for n in values] if field == "tags" else values}}
+
+        def place(key):
+            return [-rows[key][name[1:]] if name[0] == "-" else rows[key][name]
+                    for name in sort], key
+
+        page = db.find("d:", where(first), sort=sort, limit=5, plan=plan)
+        last = list(page)[-1][0]
+        expected = sorted((key for key, _ in db.find("d:", where(second), plan="scan")
+                           if place(key) > place(last)), key=place)
+        rest = db.find("d:", where(second), sort=sort, after=page.resume_token(), limit=30)
+        assert [key for key, _ in rest] == expected[:30], (sort, first, second)
+
+
 @pytest.mark.modes("guest", "server")
 def test_a_query_reads_only_the_documents_that_it_needs(db):
     db.update({f"d:{n:04}": {"day": n // 10, "n": n, "tags": ["all", f"t{n % 7}"], "text": "x" * 99}
@@ -142,6 +163,7 @@ def test_a_query_reads_only_the_documents_that_it_needs(db):
 
     assert read({}, sort="-day", skip=4000, limit=20) == 20
     assert read({"tags": "all"}, sort="-n", skip=4000, limit=20) == 20
+    assert read({"day": {"$gte": 1}}, skip=4000, limit=20) == 20
     assert read({}, sort=["-day", "-n"], limit=20) <= 31
     assert read({"$key": {"$in": ["d:0001", "d:0002", "d:none"]}}, sort="-n") <= 3
     assert read({"$key": {"$gte": "d:0010", "$lt": "d:0020"}}) == 10
