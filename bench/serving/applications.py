@@ -130,8 +130,8 @@ def measure(setup: Setup, durability: str, name: str) -> dict[str, Cost]:
             start, end = before[kind], cost_so_far(engine)
             costs[kind] = Cost((end.cpu_us - start.cpu_us) / units[kind],
                                (end.written_bytes - start.written_bytes) / units[kind])
-        progress(f"{name}: " + ", ".join(f"{cost.cpu_us:.0f} µs" for cost in costs.values()))
-        return costs
+    progress(f"{name}: " + ", ".join(f"{cost.cpu_us:.0f} µs" for cost in costs.values()))
+    return costs
 
 
 def run(setup: Setup, durability: str, names: list[str]) -> None:

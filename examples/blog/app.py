@@ -38,7 +38,7 @@ def home() -> ResponseReturnValue:
     asked, number = request.args, min(max(request.args.get("page", 1, int), 1), 1_000_000)
     rows = blog.page(session.get("user", ""), number, asked.get("tag", ""), asked.get("author", ""),
                      asked.get("word", ""), "followed" in asked, "liked" in asked)
-    older = len(rows) == PAGE and {**asked, "page": number + 1}
+    older = len(rows) == PAGE and {**asked, "page": str(number + 1)}
     return render_template("home.html", rows=rows, older=older, count=blog.count(),
                            tags=blog.top_tags())
 

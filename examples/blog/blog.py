@@ -58,8 +58,8 @@ class Blog:
 
     def page(self, reader: str, number: int = 1, tag: str = "", author: str = "", word: str = "",
              followed: bool = False, liked: bool = False) -> list[Row]:
-        follows = self.db.get(f"follows:{reader}", {"authors": []})["authors"]
-        where = (
+        follows = (self.db.get(f"follows:{reader}") or {}).get("authors", [])
+        where: Row = (
             {"tags": tag} if tag else
             {"author": author} if author else
             {"words": {"$all": ashlar.words(word)}} if word else

@@ -116,9 +116,15 @@ class IndexScanSource : public RowSource {
     return {};
   }
 
-  // Whether a sort key begins with the values of the index's fields that make the order.
+  // Whether a sort key begins with the values of the index's fields that make the order. A field
+  // that the filter fixes may run against the scan, and the token may have another value there.
   bool may_seek_sort_key() const {
-    return order_.sort_fields > 0 && order_.end_field - order_.first_field == order_.sort_fields;
+    if (order_.end_field - order_.first_field != order_.sort_fields) return false;
+    for (std::size_t field = 0; field < order_.sort_fields; ++field) {
+      const bool descends = index_.descending(order_.first_field + field) != order_.reverse;
+      if (descends != spec_.sort[field].descending) return false;
+    }
+    return order_.sort_fields > 0;
   }
 
   Result<std::string> values_of_sort_key(std::string_view sort_key) const {

@@ -91,8 +91,9 @@ class Planner {
     // Estimates change between unsorted pages, so the choice should not depend on them.
     const bool is_page = spec_.sort.empty() &&
                          (spec_.skip > 0 || (spec_.page_rows > 0 && spec_.page_rows != UINT64_MAX));
-    const auto decides = [](const AccessPtr& access) {
-      return access->exact && access->has_bounds();
+    const auto decides = [this](const AccessPtr& access) {
+      return access->exact && access->has_bounds() &&
+             access->index->options().prefix == spec_.prefix;
     };
     if (!is_page || spec_.after || !forced().empty() || std::ranges::none_of(accesses_, decides))
       add_scan();

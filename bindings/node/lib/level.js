@@ -83,9 +83,10 @@ class ChainedBatch extends AbstractChainedBatch {
     super(db, { add: true });
   }
 
-  put(key, value, options = undefined) {
+  /** @type {(key: any, value: any, options?: any) => this} */
+  put(key, value, options) {
     if (typeof options !== "object") checkOptions("put", options, OPERATION, this.db);
-    return super.put(key, value, /** @type {any} */ (options));
+    return super.put(key, value, options);
   }
 
   _add(operation) {

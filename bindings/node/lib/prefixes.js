@@ -65,7 +65,11 @@ function checkClearOptions(level, options, extra) {
   }
   const sides = [["gt", "gte"], ["lt", "lte"]].filter((side) => side.some((name) => name in options));
   if (sides.length === 2 || (sides.length === 1 && level.listenerCount("clear") > 0)) return;
-  knownOptions(Object.fromEntries(Object.keys(options).map((name) => [name, true])), CLEAR);
+  if (sides.length === 0 && "type" in options) {
+    throw invalid("clear takes a prefix or a range; deleteWhere() takes a filter");
+  }
+  const mayNarrow = (name) => sides.length === 0 || isKey(options[name]);
+  knownOptions(Object.fromEntries(Object.keys(options).filter(mayNarrow).map((name) => [name, 1])), CLEAR);
 }
 
 /**

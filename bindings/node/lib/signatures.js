@@ -13,7 +13,8 @@ const PUT = ["ttl", ...DURABILITY, ...ENTRY];
 const OPERATION = ["type", "key", "value", "ttl", "sublevel", ...ENTRY];
 const RANGE = ["prefix", "gt", "gte", "lt", "lte", "limit", "reverse"];
 const ITERATOR = [...RANGE, "keys", "values", "signal", "highWaterMarkBytes", ...READ];
-const CLEAR = [...RANGE, "snapshot", ...DURABILITY, ...ENTRY];
+// A change from a feed has a `type`, and can be passed on as it is.
+const CLEAR = [...RANGE, "type", "snapshot", ...DURABILITY, ...ENTRY];
 const OPEN = ["createIfMissing", "errorIfExists", "passive", "timeout", "readOnly", "compression",
   "memoryBudget", "lockWait", "logArchive", "connect", "replyTimeout", "user", "password",
   "tlsCaFile", "tlsCertificateFile", "tlsKeyFile", ...DURABILITY, ...ENTRY];

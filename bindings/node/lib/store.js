@@ -108,6 +108,7 @@ class Store extends Level {
   }
 
   async compareAndSet(key, ...args) {
+    if (this.status !== "opening") requireOpen(this);
     if (args.length < 2) throw invalid("compareAndSet takes a key, the expected and the new value");
     const [expected, desired, options] = args;
     const encode = (value) => (value === undefined ? value : encodeValue(this, value, options));

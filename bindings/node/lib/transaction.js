@@ -129,7 +129,7 @@ class Transaction extends Store {
   }
 
   async commit() {
-    if (this[kWatch].pendingReads.size + this.#pendingWrites.size > 0) await this[kAwaitCalls]();
+    if (this[kWatch].pendingReads.size > 0) await this[kAwaitCalls]();
     requireOpen(this);
     this.#commits = true;
     this.#unseenWrites ??= [...this.#pendingWrites];

@@ -5,6 +5,7 @@
 
 const fs = require("node:fs");
 const { setImmediate: nextTurn } = require("node:timers/promises");
+const vm = require("node:vm");
 const ashlar = require("../lib");
 
 const ms = (seconds) => seconds && seconds * 1000;
@@ -55,9 +56,14 @@ const OTHER_CALLS = {
   indexes: async (db) => (await db.indexes()).map(({ name }) => name),
 };
 
+let cases = 0;
+
 async function outcomeOf(db, { call, arguments: given }, inTransaction) {
-  const run = DATA_CALLS[call] ?? OTHER_CALLS[call];
-  if (run === undefined) return { lacks: true };
+  const method = DATA_CALLS[call] ?? OTHER_CALLS[call];
+  if (method === undefined) return { lacks: true };
+  // Warnings come once for each place, so each case is awaited in a file of its own.
+  const run = vm.runInThisContext("(f) => async (...args) => await f(...args)",
+    { filename: `case${cases++}.js` })(method);
   try {
     const joins = inTransaction && call in DATA_CALLS;
     return { result: await (joins ? db.transaction((tx) => run(tx, given)) : run(db, given)) ?? null };

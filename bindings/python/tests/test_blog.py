@@ -16,11 +16,11 @@ from call_runners import OWN_RUNTIME
 from support import BUILD, ROOT, TIMEOUT_SECONDS
 from targets import Target
 
-sys.path += [str(ROOT / "examples/blog"), str(ROOT / "bench/blog")]
+sys.path += [str(ROOT / "examples/blog"), str(ROOT / "bench")]
 import blog  # noqa: E402
-import sqlite_blog  # noqa: E402
+from blogging import sqlite_blog  # noqa: E402
+from blogging.workload import READS, START, WRITES, Site, mail_of  # noqa: E402
 from browser import Tab  # noqa: E402
-from blog_workload import READS, START, WRITES, Site, mail_of  # noqa: E402
 
 RUNNER = BUILD / "tests/blog_runner"
 TAKEN = (blog.Taken, sqlite_blog.Taken)

@@ -372,6 +372,7 @@ def test_the_socket_keeps_the_groups_rights_where_chown_is_refused(tmp_path, sta
     server = start_server("--dir", tmp_path / "db")
     assert server.stop() == 0
     server.start(env={**os.environ, "LD_PRELOAD": str(tmp_path / "filter.so")})
+    wait_until((tmp_path / "db/.server").exists)
     assert (tmp_path / "db/.server").stat().st_mode & 0o777 == 0o660
 
 

@@ -57,7 +57,7 @@ class Site:
                 return lambda: self.post(*draft)
             mail, slug = mail_of(user).upper(), f"slug-{article}"
             author, chosen = self.users[user], self.articles[article]
-            return {
+            kinds: dict[str, Callable[[], Any]] = {
                 "log in": lambda: blog.log_in(mail),
                 "article": lambda: blog.article(slug),
                 "newest": lambda: blog.page(reader),
@@ -74,7 +74,8 @@ class Site:
                 "like": lambda: blog.like(author, chosen),
                 "comment": lambda: blog.comment(author, chosen, "Well said"),
                 "job": self.work_once,
-            }[name]
+            }
+            return kinds[name]
 
         return [request() for _ in range(count)]
 
