@@ -11,11 +11,12 @@ constexpr int kConflictsBeforeTurn = 5;
 
 }  // namespace
 
-// Random, so that transactions that met once do not meet again (as in Ethernet's back-off).
+// Random, so that transactions that met once do not meet again (as in Ethernet's back-off). It
+// grows fast, because a pause that is shorter than the winner's commit only wastes an attempt.
 std::chrono::microseconds pause_after(int conflicts, Env& env) {
   constexpr uint64_t kLongestPauseUs = 20'000;
   const uint64_t limit =
-      std::min(kLongestPauseUs, uint64_t{10} << (2 * std::clamp(conflicts, 0, 6)));
+      std::min(kLongestPauseUs, uint64_t{10} << (3 * std::clamp(conflicts, 0, 4)));
   return std::chrono::microseconds(env.random() % limit);
 }
 

@@ -12,17 +12,18 @@ const MANY_DIGITS = new RegExp(String.raw`\d`.repeat(16));
 const LARGE_INTEGER = /(?:^|[-:,[\s])(?:9\d{15}|\d{17,})(?![\d.eE])/;
 const STRING_OR_NUMBER = /"[^"]*"|-?\d[\d.eE+-]*/g;
 const LOSSY_TAGS = /Map|Set|Promise|RegExp|Error|\dArray|ArrayBuffer|Generator|Iterator/;
-// Looking into a value costs half as much as encoding it, so later only a sample is checked.
-const CHECKED_VALUES = 1000;
-const VALUES_PER_LATER_CHECK = 64;
-const SIGNS_OF_LOSS = ['{"0":', "{}", "null"];
-const doubtfulValues = SIGNS_OF_LOSS.map(() => 0);
+const SIGN_OF_LOSS = /null|\{\}|\{"0":/;
+// Searching a text costs a tenth of a synchronous call, so later only a sample is checked.
+const CHECKED_VALUES = 10_000;
+const VALUES_PER_LATER_CHECK = 61;
+let [valuesRead, valuesWritten] = [0, 0];
 
+const isChecked = (number) => number < CHECKED_VALUES || number % VALUES_PER_LATER_CHECK === 0;
 const tagOf = (value) => Object.prototype.toString.call(value).slice("[object ".length, -1);
 
 function parseJson(text) {
   const value = JSON.parse(text);
-  if (!MANY_DIGITS.test(text) || !LARGE_INTEGER.test(text)) return value;
+  if (!isChecked(valuesRead++) || !MANY_DIGITS.test(text) || !LARGE_INTEGER.test(text)) return value;
   const isChanged = (token) => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) &&
     String(Number(token)) !== token;
   const changed = String(text).replace(/\\./g, "").match(STRING_OR_NUMBER)?.find(isChanged);
@@ -42,16 +43,13 @@ function checkMember(_name, member) {
 
 function stringifyJson(value) {
   const text = JSON.stringify(value);
-  const sign = text === undefined ? -1 : SIGNS_OF_LOSS.findIndex((each) => text.includes(each));
-  if (sign < 0) return text;
-  const number = doubtfulValues[sign]++;
-  const isChecked = number < CHECKED_VALUES || number % VALUES_PER_LATER_CHECK === 0;
-  return isChecked ? JSON.stringify(value, checkMember) : text;
+  const isDoubtful = isChecked(valuesWritten++) && SIGN_OF_LOSS.test(text);
+  return isDoubtful ? JSON.stringify(value, checkMember) : text;
 }
 
 // Returns the `encode` of an encoding, with a warning for an object that has no faithful text.
 const checkingText = ({ encode, format }) => (data) => {
-  if (typeof data === "string") return encode(data);
+  if (typeof data === "string") return format === "utf8" ? data : encode(data);
   if (Buffer.isBuffer(data) ? format === "utf8" && !isUtf8(data)
     : types.isUint8Array(data) ? format === "utf8" : Array.isArray(data) || types.isDate(data) || ArrayBuffer.isView(data) ||
     typeof data === "function" || data?.toString === Object.prototype.toString) {
