@@ -7,7 +7,7 @@ import os
 import statistics
 import subprocess
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from serving.application_units import CONNECTIONS, WORKLOADS, Unit, Workload
 from serving.command_line import ROOT
@@ -21,6 +21,7 @@ UNITS_PER_PIPELINE = 100
 # A slice has this many units for each of --seconds.
 UNITS_PER_SECOND = 100 * CONNECTIONS
 JOBS_PER_SECOND = 1000
+KVROCKS_SECONDS = 10
 BULLMQ = """
     const { Queue, Worker } = require("bullmq");
     const [port, jobs] = process.argv.slice(1).map(Number);
@@ -57,13 +58,20 @@ def shape_of(answer: Answer) -> str:
     return type(answer).__name__ + "".join(kinds)
 
 
-def churn(link: Connection, workload: Workload) -> bytes:
+def rounds(engine: Engine, count: int) -> Iterator[int]:
+    """Kvrocks gets fewer after some seconds, since it would take many minutes for some."""
+    deadline = time.monotonic() + KVROCKS_SECONDS
+    return itertools.takewhile(lambda _: engine.title != "Kvrocks" or time.monotonic() < deadline,
+                               range(count))
+
+
+def churn(engine: Engine, link: Connection, workload: Workload) -> bytes:
     """Returns a digest of the replies."""
     digest, loading = hashlib.sha1(), workload.load()
     while commands := list(itertools.islice(loading, UNITS_PER_PIPELINE)):
         link.pipeline(commands)
-    for start in range(0, CHURN_UNITS, UNITS_PER_PIPELINE):
-        commands = [command for number in range(start, start + UNITS_PER_PIPELINE)
+    for _ in rounds(engine, CHURN_UNITS // UNITS_PER_PIPELINE):
+        commands = [command for number in range(UNITS_PER_PIPELINE)
                     for command in workload.unit(number % CONNECTIONS)]
         for command, reply in zip(commands, link.pipeline(commands)):
             if command[0] == "SMEMBERS" and isinstance(reply, list):
@@ -77,11 +85,12 @@ def prepare_units(engine: Engine, name: str, stack: contextlib.ExitStack) -> tup
     links = [stack.enter_context(Connection(engine.port)) for _ in range(CONNECTIONS)]
     if workload.keeps_snapshot and engine.title == "Ashlar":
         stack.enter_context(Connection(engine.port))("ASH.BEGIN", "READONLY")
-    churned = churn(links[0], workload)
+    churned = churn(engine, links[0], workload)
 
     def run_slice() -> tuple[int, bytes]:
-        count, shapes = UNITS_PER_SECOND * engine.setup.seconds, hashlib.sha1()
-        for _ in range(count // CONNECTIONS):
+        count, shapes = 0, hashlib.sha1()
+        for _ in rounds(engine, UNITS_PER_SECOND * engine.setup.seconds // CONNECTIONS):
+            count += CONNECTIONS
             units: list[Unit] = [workload.unit(number) for number in range(CONNECTIONS)]
             for link, unit in zip(links, units):
                 link.send(unit)
@@ -99,7 +108,7 @@ def prepare_bullmq(engine: Engine) -> tuple[Slice, bytes]:
     def run_slice() -> tuple[int, bytes]:
         jobs = JOBS_PER_SECOND * engine.setup.seconds
         subprocess.run(["node", "-e", BULLMQ, str(engine.port), str(jobs)], check=True,
-                       env={**os.environ, "NODE_PATH": modules}, timeout=600)
+                       env={**os.environ, "NODE_PATH": modules}, timeout=120)
         return jobs, repr(engine.ask("ZCARD", "bull:jobs:completed")).encode()
 
     return run_slice, run_slice()[1]
@@ -109,7 +118,7 @@ def measure(setup: Setup, durability: str, name: str) -> dict[str, Cost]:
     """By engine. Background work between an engine's slices counts too."""
     with contextlib.ExitStack() as stack:
         engines = {kind: stack.enter_context(temporary_engine(setup, kind, durability))
-                   for kind in setup.programs}
+                   for kind in setup.programs if (name, kind) != ("bullmq", "kvrocks")}
         slices, replies = {}, {}
         for kind, engine in engines.items():
             engine.start()
@@ -143,7 +152,7 @@ def run(setup: Setup, durability: str, names: list[str]) -> None:
         print_table(
             f"{title} for a unit, durability {durability}",
             ["workload", *map(str.title, setup.programs), "÷ Valkey"],
-            [*([name, *(f"{value:,.0f}" for value in row.values()), f"{ratios[name]:.2f}"]
-               for name, row in rows.items()),
+            [*([name, *(f"{row[kind]:,.0f}" if kind in row else "–" for kind in setup.programs),
+                f"{ratios[name]:.2f}"] for name, row in rows.items()),
              ["geometric mean", *[""] * len(setup.programs),
               f"{statistics.geometric_mean(ratios.values()):.2f}"]])
