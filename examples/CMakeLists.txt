@@ -19,6 +19,10 @@ if(ASHLAR_TESTS)
     nlohmann_json::nlohmann_json GTest::gtest_main)
   add_test(NAME debian_index COMMAND debian_index_test)
 
+  # For bindings/python/tests/test_blog.py.
+  add_executable(blog_runner blog/runner.cc)
+  target_link_libraries(blog_runner PRIVATE ashlar ashlar_test_flags nlohmann_json::nlohmann_json)
+
   add_test(NAME quickstart COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/quickstart_test
     $<TARGET_FILE:quickstart> ${CMAKE_CURRENT_BINARY_DIR}/quickstart-test)
   set_tests_properties(quickstart PROPERTIES TIMEOUT 120)

@@ -36,8 +36,3 @@ find_package(nlohmann_json 3.11 REQUIRED)
 add_executable(call_runner calls/main.cc calls/cpp_runner.cc calls/c_runner.cc)
 target_link_libraries(call_runner PRIVATE ashlar_c ashlar_test_flags nlohmann_json::nlohmann_json)
 set_target_properties(call_runner PROPERTIES UNITY_BUILD ON)
-
-# For bindings/python/tests/test_blog.py.
-add_executable(blog_runner blog_runner.cc)
-target_include_directories(blog_runner PRIVATE ${PROJECT_SOURCE_DIR}/examples/blog)
-target_link_libraries(blog_runner PRIVATE ashlar ashlar_test_flags nlohmann_json::nlohmann_json)

@@ -37,7 +37,7 @@ Status keep_index(Database& database, std::string_view name, const IndexOptions&
 Status Database::create_index(std::string_view name, const IndexOptions& options) {
   ASHLAR_TRY(require_unbound());
   // Here, because the limits do not apply to stored indexes. The catalogue reports other errors.
-  const Status limits = parse_limited_filter(options.where).status();
+  Status limits = parse_limited_filter(options.where).status();
   if (limits.is(StatusCode::kTooLarge)) return limits;
   // Stored as a locale, which older releases can read.
   IndexOptions stored = options;

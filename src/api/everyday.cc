@@ -45,8 +45,7 @@ icu::UnicodeString without_case_and_accents(std::string_view text) {
   const icu::Normalizer2* const folding = icu::Normalizer2::getNFKCCasefoldInstance(error);
   const icu::Normalizer2* const decomposing = icu::Normalizer2::getNFDInstance(error);
   if (U_FAILURE(error)) throw std::bad_alloc();  // nothing else can go wrong for ICU
-  const auto given = icu::UnicodeString::fromUTF8(
-      {text.data(), static_cast<int32_t>(std::min<std::size_t>(text.size(), INT32_MAX / 32))});
+  const auto given = icu::UnicodeString::fromUTF8(std::string(text.substr(0, INT32_MAX / 32)));
   const icu::UnicodeString parts = decomposing->normalize(folding->normalize(given, error), error);
   icu::UnicodeString plain;
   for (int32_t at = 0; at < parts.length(); ++at) {

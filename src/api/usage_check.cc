@@ -102,7 +102,8 @@ void UsageCheck::check_result(const rpc::Call& call, bool is_empty) {
   std::vector<JsonValue> documents;
   std::size_t bytes = 0;
   for (const Entry& entry : entries) {
-    if ((bytes += entry.value.size()) > kSampledBytes) break;
+    bytes += entry.value.size();
+    if (bytes > kSampledBytes) break;
     if (auto document = parse_json(entry.value); document.ok())
       documents.push_back(*std::move(document));
   }

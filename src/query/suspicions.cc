@@ -144,11 +144,10 @@ class Suspicions {
         advice = "write \"" + shown_text(to_json(value)) + '"';
       if (given == kString && has_type(parse_json(value.as_text()).value_or(JsonValue()), stored))
         advice = "write " + shown_text(value.as_text());
+      std::string problem = field + " is a ";
+      problem.append(type).append(", and ").append(type).append("s and ").append(to_string(given));
       add(node, type + std::string(to_string(given)), make_type(node->path, stored),
-          make_type(node->path, given),
-          field + " is a " + type + ", and " + type + "s and " + std::string(to_string(given)) +
-              "s never compare",
-          advice);
+          make_type(node->path, given), problem + "s never compare", advice);
     }
   }
 

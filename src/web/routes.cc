@@ -88,7 +88,8 @@ HttpResponse check_filter(const Exchange& exchange, UserLink& link) {
     for (std::size_t at = 1; replies[0].items.size() == 2 && at < replies[0].items[1].items.size();
          at += 2) {
       const std::string& value = replies[0].items[1].items[at].text;
-      if ((bytes += value.size()) > kSampledBytes) break;
+      bytes += value.size();
+      if (bytes > kSampledBytes) break;
       if (auto document = parse_json(value); document.ok())
         documents.push_back(*std::move(document));
     }

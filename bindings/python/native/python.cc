@@ -61,7 +61,7 @@ void import_errors() {
 
 void fail(const char* class_name, std::string_view message, std::string_view index) {
   const auto make_text = [](std::string_view text, const char* errors) {
-    return Ref(PyUnicode_DecodeUTF8(text.data(), std::ssize(text), errors));
+    return Ref(PyUnicode_DecodeUTF8(text.data(), static_cast<Py_ssize_t>(text.size()), errors));
   };
   const Ref type(PyObject_GetAttrString(errors_module, class_name));
   const Ref error = call_function(type.get(), make_text(message, "backslashreplace").get());

@@ -22,7 +22,7 @@ from blogging import sqlite_blog  # noqa: E402
 from blogging.workload import READS, START, WRITES, Site, mail_of  # noqa: E402
 from browser import Tab  # noqa: E402
 
-RUNNER = BUILD / "tests/blog_runner"
+RUNNER = BUILD / "examples/blog_runner"
 TAKEN = (blog.Taken, sqlite_blog.Taken)
 WORKERS = 4
 pytestmark = pytest.mark.filterwarnings("error::UserWarning")

@@ -1,5 +1,5 @@
-// Gives examples/blog/blog.h the calls of blog.py. Each line of standard input is a call's name and
-// its arguments, and gets a line with {"result": …} or {"taken": …}.
+// Gives blog.h the calls of blog.py, for the test that compares them. Each line of standard input
+// is a call's name and its arguments, and gets a line with {"result": …} or {"taken": …}.
 //
 //   blog_runner TARGET
 #include <iostream>
