@@ -5,6 +5,7 @@ import json
 import multiprocessing
 import os
 import re
+import shutil
 import subprocess
 import sys
 from datetime import timedelta
@@ -126,6 +127,7 @@ def test_the_data_layer_is_shorter_than_sqlites():
     assert ours < theirs
 
 
+@pytest.mark.skipif(not shutil.which("chromium"), reason="needs chromium")
 def test_the_pages_in_a_browser(tmp_path):
     title = '<img src=x onerror="document.title=1"> & <b>Café</b>'
     environment = {**os.environ, "BLOG_DATABASE": str(tmp_path / "db")}
