@@ -1,7 +1,6 @@
 """Files that SQL databases and pandas write give the right rows, or a warning with the remedy."""
 
 import json
-import shutil
 import subprocess
 
 import pytest
@@ -42,8 +41,6 @@ def test_a_pandas_table_gets_a_command_that_gives_its_rows(ashlar, table):
     warning = warnings(load(ashlar, json.dumps(table)))
     assert 'orient="records"' in warning
     assert len(stored(ashlar)) == (1 if "data" in table else 2)
-    if not shutil.which("jq"):
-        pytest.skip("jq is not installed")
     rows = subprocess.check_output(["jq", warning.split("'")[1], ashlar.folder / "input"])
     assert not warnings(ashlar.run("rows", "import", "-", stdin=rows))
     assert list(stored(ashlar, "rows").values()) == TOOLS

@@ -7,6 +7,8 @@ const { warn } = require("./warnings");
 
 const YEAR_MS = 365 * 86_400_000;
 
+const tagOf = (value) => Object.prototype.toString.call(value).slice("[object ".length, -1);
+
 function failure(code, message, options) {
   return Object.assign(new Error(message, options), { code });
 }
@@ -88,6 +90,6 @@ function ttlOf(ttl) {
 }
 
 module.exports = {
-  checkDuration, choice, failure, folder, invalid, knownOptions, onDisk, text, textOrBytes, texts,
-  ttlOf, wholeNumber,
+  checkDuration, choice, failure, folder, invalid, knownOptions, onDisk, tagOf, text, textOrBytes,
+  texts, ttlOf, wholeNumber,
 };

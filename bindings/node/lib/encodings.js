@@ -4,6 +4,7 @@
 const { isUtf8 } = require("node:buffer");
 const { types } = require("node:util");
 const { AbstractLevel } = require("abstract-level");
+const { tagOf } = require("./arguments");
 const { warn } = require("./warnings");
 
 const FORMATS = { buffer: true, utf8: true, view: true };
@@ -19,8 +20,6 @@ const VALUES_PER_LATER_CHECK = 61;
 let [valuesRead, valuesWritten] = [0, 0];
 
 const isChecked = (number) => number < CHECKED_VALUES || number % VALUES_PER_LATER_CHECK === 0;
-const tagOf = (value) => Object.prototype.toString.call(value).slice("[object ".length, -1);
-
 function parseJson(text) {
   const value = JSON.parse(text);
   if (!isChecked(valuesRead++) || !MANY_DIGITS.test(text) || !LARGE_INTEGER.test(text)) return value;

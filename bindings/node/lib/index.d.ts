@@ -38,9 +38,6 @@ export type OrderedField = string | Record<string, 1 | -1 | "asc" | "desc">;
 
 /** The database's value type, unless that is text or bytes: queries decode JSON in any case. */
 type Document<V> = unknown extends V ? any : [V] extends [string | Uint8Array] ? any : V;
-/** Other prefixes may hold other members, and of a union nothing tells which type a prefix has. */
-type OpenDocument<V, All = V> =
-  V extends unknown ? [All] extends [V] ? Document<V> & Record<string, any> : any : never;
 /** Can also be destructured as [key, value]. */
 export type Pair<K, V> = { key: K; value: V } & Iterable<any>;
 
@@ -348,7 +345,7 @@ declare class Store<KDefault, VDefault>
   /** Counts keys, whatever their values. */
   count(prefix?: Prefix, options?: { snapshot?: AbstractSnapshot }): Promise<number>;
 
-  find<V = OpenDocument<VDefault>, K = KDefault>(
+  find<V = any, K = KDefault>(
     prefix: Prefix, filter?: Filter,
     options?: FindOptions<K, V>): AbstractIterator<typeof this, K, V>;
   findOne<V = Document<VDefault>, K = KDefault>(prefix: Prefix, filter?: Filter,
@@ -359,7 +356,7 @@ declare class Store<KDefault, VDefault>
   /** Counts the documents for each value of a field, or each element of its arrays. */
   countBy<T = any>(prefix: Prefix, field: string, filter?: Filter,
     options?: ReadQueryOptions): Promise<Map<T, number>>;
-  findPage<V = OpenDocument<VDefault>, K = KDefault>(
+  findPage<V = any, K = KDefault>(
     prefix: Prefix, filter: Filter,
     options: FindOptions<K, V> & { limit: number }): Promise<Page<K, V>>;
   countWhere(prefix: Prefix, filter?: Filter, options?: ReadQueryOptions): Promise<number>;

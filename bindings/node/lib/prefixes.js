@@ -4,7 +4,7 @@
 
 const { types } = require("node:util");
 const { AbstractSublevel } = require("abstract-level");
-const { invalid, knownOptions } = require("./arguments");
+const { invalid, knownOptions, tagOf } = require("./arguments");
 const { registerCheckedEncodings, withCheckedEncodings } = require("./encodings");
 const { CLEAR, checkCalls } = require("./signatures");
 const { checkWildcard } = require("./warnings");
@@ -56,7 +56,7 @@ function checkClearOptions(level, options, extra) {
     throw invalid("clear takes one argument, such as { gte, lt } or { prefix, limit }");
   }
   if (options === undefined || options === null) return;
-  if (Object.prototype.toString.call(options) !== "[object Object]") {
+  if (tagOf(options) !== "Object") {
     throw invalid("clear takes a prefix or a range, such as { gte, lt }; batch() deletes listed keys");
   }
   if ("prefix" in options && options.prefix === undefined) throw invalid("the prefix is undefined");

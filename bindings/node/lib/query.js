@@ -2,7 +2,7 @@
 "use strict";
 
 const { types } = require("node:util");
-const { choice, invalid, knownOptions, text, textOrBytes, texts, wholeNumber } =
+const { choice, invalid, knownOptions, tagOf, text, textOrBytes, texts, wholeNumber } =
   require("./arguments");
 
 // The engine refuses far less; this limit ends a circular structure.
@@ -13,8 +13,6 @@ const USES = { rows: 0, result: 1, change: 2 };
 const NUMERIC_TEXT = /^-?\d+(\.\d+)?(e[+-]?\d+)?$/i;
 const ORDERING_OPERATORS = ["$gt", "$gte", "$lt", "$lte", "$min", "$max"];
 const typesWarnedOf = new Set();
-
-const tagOf = (value) => Object.prototype.toString.call(value);
 
 function patternOf(expression) {
   const flags = expression.flags.replace(/[^ims]/g, "");
@@ -64,8 +62,8 @@ function toJson(given, isFilter, depth, isOrdered = false) {
     toJson(item, isFilter, depth + 1, isOrdered || ORDERING_OPERATORS.includes(name));
   if (Array.isArray(value)) return `[${Array.from(value, nested).join(",")}]`;
   const tag = tagOf(value);
-  if (tag !== "[object Object]") {
-    const shown = typeof value === "number" || value === undefined ? value : tag;
+  if (tag !== "Object") {
+    const shown = typeof value === "number" || value === undefined ? value : `[object ${tag}]`;
     throw invalid(`a filter or update cannot contain ${shown}`);
   }
   if (isFilter) requireVisibleMembers(value);
@@ -78,7 +76,7 @@ function toJson(given, isFilter, depth, isOrdered = false) {
 
 function objectText(value, name, isFilter) {
   if (typeof value === "string") return value;
-  if (tagOf(value) === "[object Object]") return toJson(value, isFilter, 0);
+  if (tagOf(value) === "Object") return toJson(value, isFilter, 0);
   throw invalid(`${name} must be a string or an object`);
 }
 

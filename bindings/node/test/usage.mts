@@ -24,11 +24,9 @@ export async function use(): Promise<unknown[]> {
   }
   const first: User | undefined = (await db.findOne("user:", { age: 1 }))?.value;
   const counts: Map<string, number> = await db.countBy("user:", "name");
-  for await (const [, found] of db.find("user:")) {
-    found.name.toUpperCase() + found.ofAnotherPrefix;
-    // @ts-expect-error: an age is a number
-    found.age.toUpperCase();
-  }
+  const orders: Array<[string, { total: number }]> = await db.find("order:").all();
+  // @ts-expect-error: an age is a number
+  (await db.findOne("user:"))?.value.age.toUpperCase();
   const mixed = await open<string, User | { title: string }>("mixed");
   const users: Array<[string, User]> = await mixed.find("user:").all();
   for await (const [, found] of (await open("text")).find("user:")) found.any.thing();
@@ -51,5 +49,5 @@ export async function use(): Promise<unknown[]> {
   // @ts-expect-error: a deletion needs a filter
   await db.deleteWhere("user:");
   await db.deleteWhere("user:", {}, { inBatches: true, job: "all", progress: (n) => n.toFixed() });
-  return [level, users, first, counts, user, age, entries, groups, taken, bytes];
+  return [level, orders, users, first, counts, user, age, entries, groups, taken, bytes];
 }
