@@ -27,6 +27,16 @@ def test_every_command_of_a_cluster_is_in_the_manual(make_cluster):
     assert undocumented(node.connect(), text) == []
 
 
+def test_the_examples_give_the_replies_that_they_show(server):
+    lines = "".join(re.findall(r"```redis\n(.*?)```", PAGE.read_text(), re.DOTALL)).splitlines()
+    commands = "".join(f"{line[2:]}\n" for line in lines if line.startswith("> "))
+    printed = subprocess.check_output(["redis-cli", "-p", str(server.port), "--no-raw"],
+                                      input=commands, text=True, timeout=120)
+    # redis-cli adds the duration of a slow command.
+    replies = [line for line in printed.splitlines() if not re.fullmatch(r"\([\d.]+s\)", line)]
+    assert replies and replies == [line for line in lines if not line.startswith("> ")]
+
+
 def prose(page):
     return re.sub(r"```.*?```", "", page.read_text(), flags=re.DOTALL)
 

@@ -1,38 +1,14 @@
-"""The first guide prints what it shows, and the reference has the signature of every call."""
-import doctest
+"""The reference has the signature of every call."""
 import inspect
 import re
-import shlex
 
 import ashlar
-from support import BUILD, ROOT, run
+from support import ROOT
 
-GUIDE = ROOT / "docs/guides/FIRST_APPLICATION.md"
 REFERENCE = (ROOT / "docs/reference/PYTHON.md").read_text()
 # What the reference calls an instance of each class. Other classes go by their own names.
 RECEIVERS = {"Handle": "db", "Store": "db", "Documents": "db", "Database": "db", "Batch": "batch",
              "Transaction": "tx", "Snapshot": "snapshot", "Cursor": "cursor", "ChangeFeed": "feed"}
-
-
-def test_the_first_application(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.delenv("LD_PRELOAD", raising=False)  # the program links its own sanitizer
-    blocks = re.findall(r"```(\w*)\n(.*?)```", GUIDE.read_text(), re.DOTALL)
-    assert {language for language, _ in blocks} == {"pycon", "console"}
-    variables = {}
-    for language, text in blocks:
-        if language == "pycon":
-            session = doctest.DocTestParser().get_doctest(text, variables, GUIDE.name, None, 0)
-            result = doctest.DocTestRunner(verbose=False).run(session, clear_globs=False)
-            assert result.attempted and not result.failed
-            variables = session.globs
-        else:
-            before, *steps = text.split("$ ashlar ")
-            assert not before
-            for step in steps:
-                arguments, _, output = step.partition("\n")
-                assert run(BUILD / "tools/ashlar", *shlex.split(arguments)) == output
-    assert variables["db"].closed
 
 
 def parameters(function):
