@@ -112,6 +112,7 @@ void check_transactions(std::string_view bytes) {
   check_call<cluster::Response>(bytes);
   check_fields<cluster::PrepareRecord>(bytes);
   check_fields<cluster::PreparedBranch>(bytes);
+  check_fields<std::vector<cluster::KeyRange>>(bytes);
   check_fields<cluster::Receipt>(bytes);
   check_fields<cluster::CommandCall>(bytes);
   check_fields<cluster::ContactList>(bytes);

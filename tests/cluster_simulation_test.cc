@@ -10,6 +10,7 @@
 #include "cluster/commit/commit_checks.h"
 #include "cluster/commit/operations.h"
 #include "cluster/commit/span.h"
+#include "cluster_sim/bookings.h"
 #include "cluster_sim/control.h"
 #include "cluster_sim/process.h"
 #include "cluster_sim/simulation.h"
@@ -64,8 +65,8 @@ TEST(TransactionSimulation, EverySeedIsStrictlySerializableAndRepeats) {
   run_seeds(simulate_transactions, 50, "TransactionSimulation.Replay",
             {"write", "read", "transaction", "query", "refused transaction", "transaction at a cut",
              "deferred transaction", "cut with an overlay", "repeated transaction",
-             "uncertain transaction", "unique value taken", "duplicate refused", "power cut",
-             "partition", "shard split"});
+             "uncertain transaction", "unique value taken", "duplicate refused", "booking",
+             "booking conflict", "power cut", "partition", "shard split"});
 }
 
 TEST(TransactionSimulation, Replay) {
@@ -626,6 +627,26 @@ TEST_P(PlantedBug, IsFound) {
 
 TEST_P(PlantedBugOfTransactions, IsFound) {
   find_planted_bug(simulate_transactions, GetParam(), Focus::kHandovers);
+}
+
+Outcome simulate_bookings(uint64_t seed, Focus /*focus*/, bool prints_trace) {
+  const auto script = [](cluster_sim::Cluster& nodes) {
+    nodes.world.run_for(2 * kSecond);
+    nodes.delays_calls = nodes.delays_many_calls = nodes.world.random.one_in(2);
+    book_rooms(nodes, nodes.world.now() + 10 * kSecond, kSecond / 2);
+    nodes.world.run_for(15 * kSecond);
+  };
+  return cluster_sim::run_script(seed, 3, script, prints_trace, 2, true);
+}
+
+// [QUERY-1] [LOCK-4]
+TEST(TransactionSimulation, PlantedBugsOfQueriesAreFound) {
+  for (const char* bug :
+       {"phantom-not-traced", "phantom-not-locked", "document-not-traced", "trace-ends-at-last-row",
+        "write-passes-held-read", "read-passes-held-write"}) {
+    SCOPED_TRACE(bug);
+    find_planted_bug(simulate_bookings, bug, Focus::kNone);
+  }
 }
 
 TEST(LastingFaultSimulation, PlantedBugIsFound) {

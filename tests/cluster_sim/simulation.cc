@@ -1,5 +1,6 @@
 #include "cluster_sim/simulation.h"
 
+#include "cluster_sim/bookings.h"
 #include "cluster_sim/replica_checks.h"
 #include "cluster_sim/transactions.h"
 #include "cluster_sim/unique_claims.h"
@@ -42,7 +43,10 @@ class Simulation {
  private:
   void inject_faults() {
     world_.run_for(kFaultsBegin);
-    if (cluster_.has_unique_index) claim_unique_values(cluster_, kFaultsEnd);
+    if (cluster_.has_unique_index) {
+      claim_unique_values(cluster_, kFaultsEnd);
+      book_rooms(cluster_, kFaultsEnd, kSecond);
+    }
     while (world_.now() < kFaultsEnd && !world_.has_failed()) {
       faults_.inject();
       if (!faults_.has_kept_time()) workload_.distrust_leases_before(UINT64_MAX);

@@ -8,6 +8,7 @@
 #include "base/key_prefix.h"
 #include "cluster/span/deferred_access.h"
 #include "cluster/span/span_transaction.h"
+#include "cluster_sim/bookings.h"
 
 namespace ashlar::cluster_sim {
 namespace {
@@ -63,6 +64,7 @@ Status create_unique_index(const cluster::GroupContext& context) {
     ASHLAR_TRY_ASSIGN(auto database, Database::open(folder, context.options_for({})));
     ASHLAR_TRY(database->create_index("name",
                                       {.prefix = kUserPrefix, .fields = {"name"}, .unique = true}));
+    ASHLAR_TRY(create_booking_index(*database));
     ASHLAR_TRY(Database::close(std::move(database)));
   }
   return {};

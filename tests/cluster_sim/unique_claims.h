@@ -5,7 +5,7 @@
 
 namespace ashlar::cluster_sim {
 
-// Adds the index to the shards of a founder that has just been set up.
+// Adds the index, and that of the bookings, to the shards of a founder that has just been set up.
 Status create_unique_index(const cluster::GroupContext& context);
 
 // Until `end`, pairs of clients give their documents the same value, some with an expiry time. The

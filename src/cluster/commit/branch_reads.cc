@@ -5,6 +5,7 @@
 
 #include "base/chunked_string.h"
 #include "base/hash.h"
+#include "base/mutants.h"
 #include "base/try.h"
 #include "cluster/commit/operations.h"
 #include "db/begun_commit.h"
@@ -233,6 +234,31 @@ Result<Response> serve_read(const Request& request, TransactionState& transactio
   return response;
 }
 
+std::optional<Footprint> find_footprint(const Request& request, const TransactionState& batch) {
+  if (request.operations.empty() || request.branch != 0) return std::nullopt;
+  const auto current_rules = [&] {
+    const auto indexes = batch.source()->current();
+    return indexes != nullptr ? indexes->rules() : 0;
+  };
+  const uint64_t rules = current_rules();
+  std::vector<KeyRange> reads = request.ranges;
+  for (const std::string& key : request.keys) reads.push_back(KeyRange::of_key(key));
+  if (request.operations == placeholder_operations())
+    return Footprint{join_ranges(reads), {}, rules};
+  TransactionState trial(batch.engine(), {.isolation = Isolation::kSnapshot}, batch.source());
+  redis::CollectionIds unused_ids(uint64_t{1} << 62);
+  if (!apply_operations(request.operations, &trial, &unused_ids).ok() ||
+      !trial.settle_contested().ok() || current_rules() != rules)
+    return std::nullopt;
+  std::vector<KeyRange> writes;
+  for (const WriteSet::Write& write : trial.writes().journal()) {
+    if (write.kind == EntryKind::kDeleteRange) return std::nullopt;
+    if (!is_system_key(write.key) || !ASHLAR_MUTANT("phantom-not-locked"))
+      writes.push_back(KeyRange::of_key(write.key));
+  }
+  return Footprint{join_ranges(reads), join_ranges(writes), rules};
+}
+
 SequenceNumber check_flushed_reads(const Request& request, const Engine& engine,
                                    SequenceNumber since) {
   const std::shared_ptr<const ReadView> view = engine.current_view();
@@ -256,7 +282,7 @@ void probe_keys_and_writes(const Request& request, const TransactionState& trans
               request.verb != Verb::kWatch);
   };
   // Further pages would only push the first ones out of the buffer.
-  const std::size_t count = writes.size() + request.keys.size();
+  const std::size_t count = writes.size() + (request.snapshot == 0 ? request.keys.size() : 0);
   for (std::size_t next = 0; next < count;) {
     next = prefetch_items(next, count, probe);
     if (next < count && !ReadBuffer::current()->has_room_for_fetch()) return;

@@ -35,6 +35,10 @@ Status check_reads(const Request& request, Engine& engine, SequenceNumber since)
 // many to tell.
 Status check_unexpired(const Request& request, TransactionState& earlier, uint64_t now_ms);
 
+// Of a kLock, by a trial of its operations on the state that `batch` began with. Nullopt if the
+// request names none, or if the trial fails.
+std::optional<Footprint> find_footprint(const Request& request, const TransactionState& batch);
+
 // The part of check_reads() that needs the disk. Returns the commit up to which it has passed, or
 // 0.
 SequenceNumber check_flushed_reads(const Request& request, const Engine& engine,

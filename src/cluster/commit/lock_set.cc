@@ -146,9 +146,12 @@ bool LockSet::includes(const LockSet& other) const {
 
 bool LockSet::overlaps(const LockSet& other) const {
   return covers_shard || other.covers_shard || meets_prefixes(*this, other) ||
-         meets_prefixes(other, *this) ||
-         (ids.size() < other.ids.size() ? have_common_id(ids, other.ids)
-                                        : have_common_id(other.ids, ids));
+         meets_prefixes(other, *this) || shares_id(other);
+}
+
+bool LockSet::shares_id(const LockSet& other) const {
+  return ids.size() < other.ids.size() ? have_common_id(ids, other.ids)
+                                       : have_common_id(other.ids, ids);
 }
 
 }  // namespace ashlar::cluster

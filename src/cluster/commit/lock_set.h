@@ -50,6 +50,7 @@ struct LockSet {
   bool needs_all_slots() const { return covers_shard || !names.prefixes.empty(); }
   bool has_key(std::string_view name) const;
   bool includes(const LockSet& other) const;
+  bool shares_id(const LockSet& other) const;
   bool overlaps(const LockSet& other) const;
 
   LockMode mode = LockMode::kShared;

@@ -64,7 +64,7 @@ bool LockTable::is_locked(const LockSet& locks) const {
 bool LockTable::is_named(const LockSet& locks) const {
   const Locked lock(mutex_);
   return !is_open_ || std::ranges::any_of(holders_, [&](const auto& holder) {
-    return LockSet{.ids = holder.second.locks.ids}.overlaps(locks);
+    return holder.second.locks.shares_id(locks);
   });
 }
 
@@ -80,14 +80,18 @@ bool LockTable::has_committing() const {
   });
 }
 
-LockTable::Obstacle LockTable::find_obstacle(Token branch, const LockSet& locks, uint64_t arrival,
-                                             uint64_t now_ns) const {
+LockTable::Obstacle LockTable::find_obstacle(Token branch, const LockSet& locks,
+                                             const std::optional<Footprint>& footprint,
+                                             uint64_t arrival, uint64_t now_ns) const {
   const Locked lock(mutex_);
   Obstacle found = Obstacle::kNone;
   for (const auto& [token, holder] : holders_) {
     const bool conflicts =
         locks.mode == LockMode::kExclusive || holder.locks.mode == LockMode::kExclusive;
     if (token == branch || !conflicts || !holder.locks.overlaps(locks)) continue;
+    if (footprint && holder.footprint && !holder.locks.shares_id(locks) &&
+        !footprint->conflicts_with(*holder.footprint))
+      continue;  // [LOCK-4]
     if (holder.phase == Phase::kOpen) return Obstacle::kLasting;
     found = Obstacle::kPassing;
   }
@@ -133,6 +137,12 @@ void LockTable::set_phase(Token branch, Phase phase) {
   const Locked lock(mutex_);
   if (const auto found = holders_.find(branch); found != holders_.end())
     found->second.phase = phase;
+}
+
+void LockTable::set_footprint(Token branch, Footprint footprint) {
+  const Locked lock(mutex_);
+  if (const auto found = holders_.find(branch); found != holders_.end())
+    found->second.footprint = std::move(footprint);
 }
 
 void LockTable::note_prepared(const PreparedBranch& branch) {

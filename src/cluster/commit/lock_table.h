@@ -13,6 +13,7 @@
 
 #include "base/entry.h"
 #include "base/mutex.h"
+#include "cluster/commit/footprint.h"
 #include "cluster/commit/lock_set.h"
 
 namespace ashlar::cluster {
@@ -80,7 +81,7 @@ class LockTable {
 
   // --- Cuts ---
 
-  // At least the branches that have a prepare record. Nullopt until those are loaded.
+  // At least the branches that have prepared writes. Nullopt until those are loaded.
   std::optional<std::vector<PreparedBranch>> prepared() const;
   // Whether a writing branch may have a coordinator that does not follow [2PC-8].
   bool has_older_release() const;
@@ -88,12 +89,14 @@ class LockTable {
   // --- The participant ---
   uint64_t next_arrival() { return ++arrivals_; }
   // What keeps `branch`, or a new one if that is 0, from these locks.
-  Obstacle find_obstacle(Token branch, const LockSet& locks, uint64_t arrival,
+  Obstacle find_obstacle(Token branch, const LockSet& locks,
+                         const std::optional<Footprint>& footprint, uint64_t arrival,
                          uint64_t now_ns) const;
   // Another branch that has kept these locks for `age_ms`; 0 if there is none.
   Token find_old_branch(Token branch, const LockSet& locks, uint64_t age_ms, uint64_t now_ns) const;
   void hold(Token branch, const LockSet& locks, Phase phase, uint64_t now_ns);
   void set_phase(Token branch, Phase phase);
+  void set_footprint(Token branch, Footprint footprint);
   void note_prepared(const PreparedBranch& branch);
   void note_older_release(Token branch);
   // `written` is the commit with its writes, or 0.
@@ -112,6 +115,7 @@ class LockTable {
     Phase phase = Phase::kOpen;
     uint64_t since_ns = 0;
     PreparedBranch prepared;
+    std::optional<Footprint> footprint;
     bool is_of_older_release = false;
   };
 

@@ -8,11 +8,6 @@
 namespace ashlar::cluster {
 
 template <>
-struct Fields<KeyRange> {
-  static void visit(auto& range, auto& each) { each(range.from, range.to); }
-};
-
-template <>
 struct Fields<LockDetails> {
   static void visit(auto& it, auto& each) {
     each(it.names.prefixes, it.names.is_listed, it.names.keys, it.wait_ms);

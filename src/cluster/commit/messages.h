@@ -19,7 +19,8 @@ enum class Verb : unsigned char {
   // Opens a branch, or extends `branch`, with `locks`, and checks the watches in `tokens`. With
   // `snapshot` it checks whether `keys` or `ranges` have changed since. Without, it returns `keys`.
   // Unless `limit` is 0, it does not wait for a branch that is older than so many milliseconds, but
-  // names that in a kBusy [2PC-7].
+  // names that in a kBusy [2PC-7]. `operations`, if any, are all that a new branch will write, and
+  // give it a footprint [LOCK-4]. Release 0.4.0 ignores them.
   kLock,
   // Takes a snapshot. A barrier also stops the shard's writes, for at most `limit` milliseconds.
   kPin,
@@ -72,11 +73,6 @@ constexpr bool waits_for_locks(Verb verb) {
 struct LockDetails {
   LockedNames names;  // of Request::locks, while it travels
   uint64_t wait_ms = 0;
-};
-
-struct KeyRange {
-  std::string from;
-  std::string to;  // empty: no end
 };
 
 // Keys are stored keys.

@@ -4,6 +4,7 @@
 
 #include "base/key_prefix.h"
 #include "base/try.h"
+#include "cluster/commit/records.h"
 #include "txn/transaction_state.h"
 #include "types/key.h"
 #include "types/string_chunks.h"
@@ -49,6 +50,13 @@ void append_operation(std::string* operations, const WriteSet::Write& write) {
   append_prefixed(operations, write.key);
   append_prefixed(operations, write.value);
   append_varint(operations, write.expires_at_ms);
+}
+
+// No lane has that receipt.
+std::string placeholder_operations() {
+  std::string operations;
+  append_operation(&operations, {EntryKind::kDelete, record_key(kReceiptPrefix, 0), {}});
+  return operations;
 }
 
 Status for_each_write(std::string_view operations,

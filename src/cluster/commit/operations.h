@@ -31,6 +31,8 @@ KeyRange with_collection_id(const KeyRange& records, uint64_t id);
 std::string with_mapped_id(std::string_view head, const std::function<uint64_t(uint64_t)>& map);
 
 void append_operation(std::string* operations, const WriteSet::Write& write);
+// Operations that change nothing, but are not empty.
+std::string placeholder_operations();
 // kCorruption if the bytes are malformed.
 Status for_each_write(std::string_view operations,
                       const std::function<Status(const WriteSet::Write&)>& visit);

@@ -92,12 +92,13 @@ void Participant::receive(Request request, Respond respond, std::shared_ptr<Read
 SequenceNumber Participant::probe(const Request& request) const {
   const redis::Shard::Lease lease = shard_.try_lease();
   if (!lease) return 0;
-  if (const std::shared_ptr<const PinnedSnapshot> pinned = find_validating(request.snapshot))
-    return check_flushed_reads(request, shard_.engine(), pinned->sequence());
-  const TransactionState latest(shard_.engine(), {.read_only = true},
-                                &DatabaseInternals::indexes(shard_.database()));
-  probe_keys_and_writes(request, latest);
-  return 0;
+  const std::shared_ptr<const PinnedSnapshot> pinned = find_validating(request.snapshot);
+  if (pinned == nullptr || !request.operations.empty()) {
+    const TransactionState latest(shard_.engine(), {.read_only = true},
+                                  &DatabaseInternals::indexes(shard_.database()));
+    probe_keys_and_writes(request, latest);
+  }
+  return pinned != nullptr ? check_flushed_reads(request, shard_.engine(), pinned->sequence()) : 0;
 }
 
 Response Participant::read(const Request& request) const {
@@ -303,19 +304,24 @@ std::optional<Response> Participant::try_grant(std::list<Call>::iterator call) {
   const Branch* const branch = open_branch(request.branch);
   if (branch != nullptr && !ASHLAR_MUTANT("wider-lock-unchecked"))
     call->request.locks.widen_for(branch->locks);
-  Obstacle obstacle = locks.find_obstacle(request.branch, request.locks, call->arrival, now_ns_);
   const auto is_ahead = [&](const Call& other) {
     return !other.is_passed && conflict(other.request.locks, request.locks);
   };
-  if (obstacle != Obstacle::kLasting && request.branch == 0 &&
-      std::any_of(waiting_.begin(), call, is_ahead))
-    obstacle = Obstacle::kLasting;
+  const ReadBuffer::Scope buffered(call->reads.get(), ReadBuffer::Waits::kCountedForWriter);
+  Obstacle obstacle = Obstacle::kLasting;
+  std::optional<Footprint> footprint;
+  if (request.branch != 0 || std::none_of(waiting_.begin(), call, is_ahead)) {
+    // Each time anew, because the old index entries of its documents may have changed.
+    footprint = find_footprint(request, *transaction_);
+    obstacle =
+        locks.find_obstacle(request.branch, request.locks, footprint, call->arrival, now_ns_);
+  }
   if (request.locks.mode == LockMode::kBarrier && ASHLAR_MUTANT("cut-skips-wait"))
     obstacle = Obstacle::kNone;
   if (request.verb == Verb::kPeek && ASHLAR_MUTANT("peek-passes-locks")) obstacle = Obstacle::kNone;
   if (obstacle == Obstacle::kNone) {
-    const ReadBuffer::Scope buffered(call->reads.get(), ReadBuffer::Waits::kCountedForWriter);
     Result<Response> granted = grant(request, call->validated);
+    if (granted.ok() && footprint) locks.set_footprint(granted->token, std::move(*footprint));
     return granted.ok() ? std::move(*granted) : Response::failure(granted.status());
   }
   if (request.verb != Verb::kLock) {

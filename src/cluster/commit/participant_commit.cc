@@ -153,7 +153,8 @@ Status Participant::prepare(const Request& request, Branch* branch) {
   if (request.branches.size() != 1) return Status::invalid_argument("the home is not named");
   if (!ASHLAR_MUTANT("apply-can-be-refused")) ASHLAR_TRY(apply_checked(request.operations, true));
   branch->home = request.branches[0];
-  locks.note_prepared({request.branch, branch->home, request.operations.size()});
+  if (request.operations != placeholder_operations())
+    locks.note_prepared({request.branch, branch->home, request.operations.size()});
   return transaction_->set_until(record_key(kPreparePrefix, request.branch),
                                  encode_prepared(branch->home, branch->locks, request.operations),
                                  0);

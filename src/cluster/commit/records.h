@@ -45,6 +45,11 @@ struct Receipt {
 };
 
 template <>
+struct Fields<KeyRange> {
+  static void visit(auto& range, auto& each) { each(range.from, range.to); }
+};
+
+template <>
 struct Fields<BranchName> {
   static void visit(auto& name, auto& each) { each(name.first_slot, name.token); }
 };

@@ -58,6 +58,24 @@ void Cut::add(Coordinator* coordinator, const Target& target, const Response& pi
   has_unique_indexes = has_unique_indexes || pinned.has_unique_indexes;
 }
 
+void QueryReads::add(int shard, std::string_view trace) {
+  const auto traced = decode_fields<std::vector<KeyRange>>(trace);
+  std::vector<KeyRange>& own = ranges[shard];
+  bytes += trace.size() + (traced ? traced->size() * sizeof(KeyRange) : 0);
+  if (traced && bytes <= kMaximumBytes) {
+    own.insert(own.end(), traced->begin(), traced->end());
+  } else {
+    untraced.insert(shard);
+  }
+}
+
+Request Span::Blocker::await_request(uint64_t time_left_ns) const {
+  constexpr uint64_t kLongestAwaitMs = 5000;
+  return {.verb = Verb::kAwait,
+          .limit = std::min(time_left_ns / 1'000'000 + 1, kLongestAwaitMs),
+          .tokens = {branch}};
+}
+
 Span::Span(Coordinator* coordinator, LockMode mode, const Options& options)
     : coordinator_(*coordinator),
       mode_(mode),
@@ -164,10 +182,10 @@ void Span::commit(ByShard<std::string> operations, int home, TakeResponses done)
   ByShard<Request> requests;
   for (const auto& [shard, part] : parts_) {
     std::string& own = operations[shard];
-    // [2PC-8] No lane has that receipt. Home holds the locks of unique values too.
+    // [2PC-8] Home holds the locks of unique values too.
     if (writes && own.empty() && (part.locks.has_slots() || part.locks.needs_all_slots()) &&
         !ASHLAR_MUTANT("read-locks-end-early") && !ASHLAR_MUTANT("read-shard-not-confirmed"))
-      append_operation(&own, {EntryKind::kDelete, record_key(kReceiptPrefix, 0), {}});
+      own = placeholder_operations();
     if (writes && shard == home) {
       decision.operations = std::move(own);
     } else if (!own.empty()) {

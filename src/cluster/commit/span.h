@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,19 @@ using TakeResponses = std::function<void(Responses)>;
 void call_shards(const Coordinator& coordinator, std::vector<std::pair<Target, Request>> requests,
                  TakeResponses done);
 
+// What the shards have read for one query of a transaction [QUERY-1].
+struct QueryReads {
+  // Also the limit for all queries of a transaction together.
+  static constexpr std::size_t kMaximumBytes = std::size_t{512} << 10;
+
+  // For each call to a shard. `trace` is from QueryTrace::encode(), or empty.
+  void add(int shard, std::string_view trace);
+
+  ByShard<std::vector<KeyRange>> ranges;
+  std::set<int> untraced;  // on these shards the query's whole prefix counts as read
+  std::size_t bytes = 0;
+};
+
 // A snapshot of all shards at one moment. It has no part of any transaction without the rest.
 struct Cut {
   // `pinned` is the answer with which the shard has taken a snapshot.
@@ -39,6 +53,7 @@ struct Cut {
   uint64_t sequence = 0;         // the sum of theirs
   bool has_unique_indexes = false;
   ByShard<Overlay> overlays{};
+  QueryReads* reads = nullptr;  // of the one query that uses this copy; null if none are wanted
 };
 
 // It keeps to the topology that it began with. Destroying it aborts the transaction, unless that
@@ -62,6 +77,9 @@ class Span {
   };
   // An old branch that it has met.
   struct Blocker {
+    // Is answered with kOk when the branch has ended, and with kBusy after a while.
+    Request await_request(uint64_t time_left_ns) const;
+
     Target target;
     Token branch = 0;
   };

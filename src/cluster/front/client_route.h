@@ -11,6 +11,7 @@
 
 namespace ashlar::cluster {
 
+class QueryTrace;
 class SpanBackend;
 
 // Threads: the client's holder.
@@ -26,6 +27,7 @@ struct ClientRoute final : redis::RouterSession {
     bool is_interrupted = false;     // it has to be undone, and routed again
     bool spans_shards = false;       // it runs on the gateway
     SpanBackend* backend = nullptr;  // of its Store there
+    QueryTrace* trace = nullptr;     // inside ASH.PART TRACE
     // For checking the slots of the commands inside against the locks of the shard.
     const LockTable* locks = nullptr;
     uint64_t sequence = 0;

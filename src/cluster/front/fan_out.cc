@@ -26,36 +26,53 @@ bool has_changed(const FanOut::Answer& answer) {
   return answer.reply.kind != redis::ReplyValue::Kind::kInteger || answer.reply.number != 0;
 }
 
+// Takes the trace out of a reply to ASH.PART TRACE, and leaves the reply of the command.
+std::string take_trace(ShardClient::Reply* reply) {
+  if (reply->ok() && (*reply)->items.size() != 2) *reply = unexpected_reply();
+  if (!reply->ok()) return {};
+  std::vector<redis::ReplyValue> items = std::move((*reply)->items);
+  *reply = std::move(items[0]);
+  return std::move(items[1].text);
+}
+
 }  // namespace
 
 struct FanOut::Part {
   Answer answer;
   SlotRange shard_slots;
   Status outcome{};
+  bool is_traced = false;
 };
 
 void FanOut::run(std::span<Part> parts, const WordsOfShard& command,
                  const CallOptions& common) const {
   std::vector<ShardCall> calls;
-  for (const Part& part : parts) {
+  const Cut* const cut = route_of(call_).cut;
+  for (Part& part : parts) {
+    Words words = command(part.answer.slots);
     CallOptions options = common;
     options.slots = part.shard_slots;
     // A write's reply is small, and must not be lost.
     if (common.is_repeatable) options.most_reply_bytes = free_bytes() / parts.size();
-    if (const Cut* const cut = route_of(call_).cut) {
+    if (cut != nullptr) {
       const Coordinator::Lease& snapshot = *cut->snapshots.at(part.shard_slots.first);
       options.node = snapshot.target.node;
       options.snapshot = snapshot.token;
       options.patience = {};
       if (const auto own = cut->overlays.find(part.shard_slots.first); own != cut->overlays.end())
         options.overlay = own->second;
+      part.is_traced =
+          cut->reads != nullptr && cut->topology->speaks(options.node, kQueryTraceProtocol);
+      if (part.is_traced) words.insert(words.begin(), {"ASH.PART", "TRACE"});
     }
-    calls.push_back({part.answer.group, command(part.answer.slots), std::move(options)});
+    calls.push_back({part.answer.group, std::move(words), std::move(options)});
   }
   auto replies =
       view_.client.call_all(calls, call_.allowance().memory_used() + call_.reply.position());
   for (std::size_t at = 0; at < parts.size(); ++at) {
     Part& part = parts[at];
+    if (cut != nullptr && cut->reads != nullptr)
+      cut->reads->add(part.shard_slots.first, part.is_traced ? take_trace(&replies[at]) : "");
     part.outcome = replies[at].status();
     // A cancellation ends the wait, but not the shard's write.
     if (!common.is_repeatable && part.outcome.is(StatusCode::kAborted))

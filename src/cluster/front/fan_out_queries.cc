@@ -138,8 +138,8 @@ Result<std::vector<FanOut::Answer>> read_unskipped(const ClusterView& view, cons
     words.insert(words.end(), {"SKIP", "0", "LIMIT",
                                std::to_string(rows_to_read(query.query.skip, query.query.limit))});
   }
-  return FanOut(&view, &call)
-      .read({slots_of_prefix(query.prefix)}, with_visible_keys(call, std::move(words)));
+  if (query.kind == steps::QueryKind::kExplain) words = with_visible_keys(call, std::move(words));
+  return FanOut(&view, &call).read({slots_of_prefix(query.prefix)}, words);
 }
 
 uint64_t after_skip_and_limit(uint64_t rows, const QueryOptions& options) {

@@ -6,6 +6,7 @@
 
 #include "api/database_internals.h"
 #include "base/hash.h"
+#include "cluster/commit/query_trace.h"
 #include "cluster/front/command_families.h"
 #include "commands/data/query_steps.h"
 #include "commands/data/store_moment.h"
@@ -71,7 +72,10 @@ class BatchWriter {
 };
 
 QueryMoment moment_of(const Call& call) {
-  return redis::query_moment_of(call.store);
+  QueryMoment moment = redis::query_moment_of(call.store);
+  if (QueryTrace* const trace = route_of(call).running.trace)
+    moment.reads = trace->wrap(std::move(moment.reads));
+  return moment;
 }
 
 Status range_rows(const Call& call, const steps::RangeQuery& range, BatchWriter& batch) {
@@ -319,6 +323,37 @@ Status visible(const ClusterView& view, Call& call) {
   return command->handler(inner);
 }
 
+Status traced_count(const Call& call) {
+  ASHLAR_TRY_ASSIGN(steps::Query query, steps::parse_query(call.args));
+  return steps::run_query(call, query, [&]() -> Status {
+    ASHLAR_TRY_ASSIGN(const uint64_t count,
+                      count_documents(moment_of(call), query.prefix, query.filter, query.query));
+    call.reply.integer(static_cast<int64_t>(count));
+    return {};
+  });
+}
+
+// A command that only reads. Replies with its reply and its trace, which is empty unless the
+// command has read through moment_of().
+Status trace(const ClusterView& view, Call& call) {
+  const redis::Arguments arguments = call.args.subspan(2);
+  const redis::Command* const command = view.context.server.commands->resolve(arguments);
+  if (command == nullptr || command == &call.command || !command->accepts_count(arguments.size()) ||
+      !command->has(redis::kRead) || command->has(redis::kWrite))
+    return redis::syntax_error();
+  Call inner{*command,      arguments,    call.reply,   call.store,
+             call.database, call.session, call.effects, nullptr};
+  QueryTrace reads;
+  call.reply.array(2);
+  route_of(call).running.trace = &reads;
+  const Status status =
+      command->name == "ash.count" ? traced_count(inner) : command->handler(inner);
+  route_of(call).running.trace = nullptr;
+  ASHLAR_TRY(status);
+  call.reply.bulk(reads.encode());
+  return {};
+}
+
 // The name of an index. ASH.INDEX LIST has the message of a failed build, but not its kind.
 Status index_failure(Call& call) {
   const Database& database = redis::client_of(call).shard->database();
@@ -355,21 +390,24 @@ void add_part_commands(redis::CommandTable* table) {
   constexpr redis::CommandFlags kPart =
       redis::kPeersOnly | redis::kAdmin | redis::kNoMulti | redis::kNoScript;
   constexpr redis::CommandFlags kScan = kPart | redis::kRead | redis::kSlow;
-  table->add("cluster",
-             {{"ash.part|rows", -7, kScan | redis::kQuery, "@ashlar", kNoKeys, run::rows,
-               "Internal: returns a batch of a query's rows."},
-              {"ash.part|change", -6, kPart | redis::kWrite | redis::kSlow | redis::kQuery,
-               "@ashlar", kNoKeys, run::change, "Internal: updates or deletes chosen documents."},
-              {"ash.part|slot", -3, kScan, "@ashlar", kNoKeys, run::slot_keys,
-               "Internal: counts or lists the keys of a slot."},
-              {"ash.part|backup", 2, kScan, "@ashlar", kNoKeys, with_view(run::backup),
-               "Internal: backs up the shard."},
-              {"ash.part|visible", -4, kScan, "@ashlar", kNoKeys, with_view(run::visible),
-               "Internal: runs a read on the keys that a user may see."},
-              {"ash.part|failure", 3, kScan, "@ashlar", kNoKeys, run::index_failure,
-               "Internal: repeats the error of a failed index build."},
-              {"ash.part|ready", 2, kPart | redis::kRead, "@ashlar", kNoKeys, run::ready,
-               "Internal: checks that the shard is served."}});
+  table->add(
+      "cluster",
+      {{"ash.part|rows", -7, kScan | redis::kQuery, "@ashlar", kNoKeys, run::rows,
+        "Internal: returns a batch of a query's rows."},
+       {"ash.part|change", -6, kPart | redis::kWrite | redis::kSlow | redis::kQuery, "@ashlar",
+        kNoKeys, run::change, "Internal: updates or deletes chosen documents."},
+       {"ash.part|slot", -3, kScan, "@ashlar", kNoKeys, run::slot_keys,
+        "Internal: counts or lists the keys of a slot."},
+       {"ash.part|backup", 2, kScan, "@ashlar", kNoKeys, with_view(run::backup),
+        "Internal: backs up the shard."},
+       {"ash.part|visible", -4, kScan, "@ashlar", kNoKeys, with_view(run::visible),
+        "Internal: runs a read on the keys that a user may see."},
+       {"ash.part|trace", -3, kScan | redis::kQuery, "@ashlar", kNoKeys, with_view(run::trace),
+        "Internal: runs a query, and also returns the ranges that it has read."},
+       {"ash.part|failure", 3, kScan, "@ashlar", kNoKeys, run::index_failure,
+        "Internal: repeats the error of a failed index build."},
+       {"ash.part|ready", 2, kPart | redis::kRead, "@ashlar", kNoKeys, run::ready,
+        "Internal: checks that the shard is served."}});
 }
 
 }  // namespace ashlar::cluster

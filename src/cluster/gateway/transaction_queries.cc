@@ -22,8 +22,11 @@ Result<bool> query_shards(const redis::Call& call, std::string_view prefix,
       return false;
     cut.overlays[shard].operations = std::move(operations);
   }
+  QueryReads reads;
+  if (access.records_reads()) cut.reads = &reads;
   const AtCut at_cut(redis::client_of(call), &cut);
   const Status status = query();
+  ASHLAR_TRY(access.note_query(prefix, &reads));
   const redis::ErrorKind kind = redis::kind_of(status);
   ASHLAR_TRY(redis::is_retryable(kind) || kind == redis::ErrorKind::kTransactionAborted
                  ? access.note_loss()

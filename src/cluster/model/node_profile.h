@@ -11,7 +11,8 @@ namespace ashlar::cluster {
 // Messages between nodes that are not stored need no raise of the format version. A node sends them
 // to those that name this version: command calls, the details of forwarded requests, and contacts.
 inline constexpr uint64_t kCommandCallProtocol = 1;
-inline constexpr uint64_t kNewestProtocol = kCommandCallProtocol;
+inline constexpr uint64_t kQueryTraceProtocol = 2;  // ASH.PART TRACE
+inline constexpr uint64_t kNewestProtocol = kQueryTraceProtocol;
 
 struct NodeProfile {
   void append_to(std::string* out) const;

@@ -101,6 +101,10 @@ Status DeferredAccess::move_to_cut() {
 
 Result<ByShard<Response>> DeferredAccess::admit(const ByShard<Request>& reads) {
   if (pinned_ != nullptr && effort_ > kMaximumDeferredEffort) ASHLAR_TRY(move_to_cut());
+  return pin_or_check(reads);
+}
+
+Result<ByShard<Response>> DeferredAccess::pin_or_check(const ByShard<Request>& reads) {
   if (pinned_ == nullptr) return ByShard<Response>();
   ByShard<Request> first;
   ByShard<Request> later;
@@ -144,13 +148,20 @@ Status DeferredAccess::claim(const LockSet& locks, const std::vector<std::string
 Result<const Cut*> DeferredAccess::cut_for_query(std::string_view prefix) {
   ASHLAR_TRY(CutAccess::cut_for_query(prefix).status());
   ByShard<Request> reads;
-  for (int database = 0; database < redis::kDatabaseCount; ++database) {
+  Request& read = reads[shard_of(slot_of(prefix))];
+  for (int database = 0; database < redis::kDatabaseCount && !records_reads(); ++database) {
     for (StoredRange& range : redis::stored_ranges_of(database, prefix, end_of_prefix(prefix)))
-      reads[shard_of(slot_of(prefix))].ranges.push_back(
-          {std::move(range.from), std::move(range.to)});
+      read.ranges.push_back({std::move(range.from), std::move(range.to)});
   }
   ASHLAR_TRY(fail_on(admit(reads).status()));
   return cut_.get();
+}
+
+Status DeferredAccess::note_query(std::string_view prefix, QueryReads* reads) {
+  ASHLAR_TRY(CutAccess::note_query(prefix, reads));
+  ByShard<Request> checks;
+  for (const auto& [shard, ranges] : reads->ranges) checks[shard].ranges = ranges;
+  return fail_on(pin_or_check(checks).status());
 }
 
 Responses DeferredAccess::send(ByShard<Request> requests) {

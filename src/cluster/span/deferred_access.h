@@ -31,11 +31,14 @@ class DeferredAccess final : public CutAccess {
   uint64_t now_ms() const override { return now_ms_; }
   Status claim(const LockSet& locks, const std::vector<std::string>& keys) override;
   Result<const Cut*> cut_for_query(std::string_view prefix) override;
+  Status note_query(std::string_view prefix, QueryReads* reads) override;
 
  private:
   Responses send(ByShard<Request> requests) override;
   // Before the keys and ranges are read. The answers may have the keys' rows.
   Result<ByShard<Response>> admit(const ByShard<Request>& reads);
+  // As admit(), but it keeps its snapshots, so it may also follow the reads.
+  Result<ByShard<Response>> pin_or_check(const ByShard<Request>& reads);
   Result<ByShard<Response>> peek(ByShard<Request> requests);
   Status check_earlier_reads();
   Status move_to_cut();

@@ -163,14 +163,22 @@ Status CutAccess::claim(const LockSet& locks, const std::vector<std::string>& /*
 
 Result<const Cut*> CutAccess::cut_for_query(std::string_view prefix) {
   ASHLAR_TRY(claim_prefix(prefix));
-  if (!records_reads_) return cut_.get();
-  for (StoredRange& range : redis::stored_ranges_of(0, prefix, end_of_prefix(prefix))) {
-    for (const int shard : shards_of(slots_of_prefix(prefix))) {
-      reads_[shard].ranges.push_back({range.from, range.to});
+  return cut_.get();
+}
+
+Status CutAccess::note_query(std::string_view prefix, QueryReads* reads) {
+  for (auto& [shard, ranges] : reads->ranges) {
+    if (reads->untraced.contains(shard) || read_bytes_ > QueryReads::kMaximumBytes) {
+      ranges.clear();
+      for (StoredRange& range : redis::stored_ranges_of(0, prefix, end_of_prefix(prefix)))
+        ranges.push_back({std::move(range.from), std::move(range.to)});
+    }
+    for (const KeyRange& range : ranges) {
+      reads_[shard].ranges.push_back(range);
       read_bytes_ += kBytesPerRecordedRead + range.from.size() + range.to.size();
     }
   }
-  return cut_.get();
+  return {};
 }
 
 std::shared_ptr<KeyRange> CutAccess::track_scan(const KeyRange& bounds, SlotRange slots) {

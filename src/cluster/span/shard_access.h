@@ -40,6 +40,9 @@ class ShardAccess {
   Result<ByShard<Response>> read(ByShard<Request> requests);
   // Snapshots of the shards that have keys of that prefix, without the transaction's writes.
   virtual Result<const Cut*> cut_for_query(std::string_view prefix) = 0;
+  // If true, note_query() must follow each query at that cut, before its result is shown.
+  virtual bool records_reads() const { return false; }
+  virtual Status note_query(std::string_view /*prefix*/, QueryReads* /*reads*/) { return {}; }
 
   // For a cursor over these slots, which sets the range to the keys that it has passed.
   virtual std::shared_ptr<KeyRange> track_scan(const KeyRange& /*bounds*/, SlotRange /*slots*/) {
@@ -127,6 +130,9 @@ class CutAccess : public ShardAccess {
   Status claim(const LockSet& locks, const std::vector<std::string>& keys) override;
   bool has_claimed(std::string_view name) const override { return claimed_.has_key(name); }
   Result<const Cut*> cut_for_query(std::string_view prefix) override;
+  bool records_reads() const override { return records_reads_; }
+  // Leaves the ranges that it has recorded in `reads`.
+  Status note_query(std::string_view prefix, QueryReads* reads) override;
   std::shared_ptr<KeyRange> track_scan(const KeyRange& bounds, SlotRange slots) override;
 
  protected:

@@ -7,6 +7,7 @@
 #include "base/head_mark.h"
 #include "base/mutants.h"
 #include "base/try.h"
+#include "cluster/commit/branch_reads.h"
 #include "cluster/commit/operations.h"
 #include "cluster/span/unique_values.h"
 #include "txn/read_set.h"
@@ -49,7 +50,7 @@ void GatewayTransaction::add_checks(const LockedAccess& locked, ByShard<Request>
   };
   for (const auto& [shard, reads] : access_->reads()) {
     check_on(shard).keys.assign(reads.keys.begin(), reads.keys.end());
-    check_on(shard).ranges = reads.ranges;
+    check_on(shard).ranges = join_ranges(reads.ranges);
   }
   for (const auto& [scan, slots] : access_->scans()) {
     for (const int shard : access_->shards_of(slots)) check_on(shard).ranges.push_back(*scan);
@@ -60,6 +61,29 @@ void GatewayTransaction::add_checks(const LockedAccess& locked, ByShard<Request>
       return check_on(shard).keys.push_back(std::string(write.key));
     check_on(shard).ranges.push_back({std::string(write.key), std::string(write.value)});
   });
+}
+
+// [LOCK-4] A shard's writer tries the operations out, so they have to be few.
+void GatewayTransaction::add_footprints(ByShard<Request>* requests) const {
+  constexpr std::size_t kMaximumFootprintBytes = std::size_t{64} << 10;
+  if (std::ranges::count(backend_->writes().journal(), EntryKind::kDeleteRange,
+                         &WriteSet::Write::kind) > 0)
+    return;
+  ByShard<std::string> operations = backend_->operations();
+  for (auto& [shard, request] : *requests) {
+    if (std::string& own = operations[shard]; own.size() <= kMaximumFootprintBytes)
+      request.operations = own.empty() ? placeholder_operations() : std::move(own);
+  }
+}
+
+// The keys under a claimed prefix have no slots among the locks. A fixed anchor would make all such
+// transactions wait for each other.
+int GatewayTransaction::choose_anchor() const {
+  if (access_->claimed().has_slots()) return static_cast<int>(access_->claimed().ids.front());
+  for (const WriteSet::Write& write : backend_->writes().journal()) {
+    if (redis::key_of_stored(write.key)) return static_cast<int>(slot_of_stored(write.key));
+  }
+  return 0;
 }
 
 // Ranges and queries do not record deadlines, which check_cut() needs for the keys written there,
@@ -102,11 +126,21 @@ Status GatewayTransaction::commit() {
   if (!has_writes()) return {};
   ASHLAR_TRY(fetch_scanned_deadlines());
   ASHLAR_TRY(backend_->claim_written());
-  SpanJob job{.locks = access_->claimed()};
-  job.anchor = job.locks.ids.empty() ? 0 : static_cast<int>(job.locks.ids.front());
+  const bool shares_prefixes = access_->claimed().needs_all_slots();
+  const Status status = run_commit(shares_prefixes);
+  // The value's owner is in no footprint, so its deletion may have committed already.
+  return shares_prefixes && status.is(StatusCode::kDuplicate) ? run_commit(false) : status;
+}
+
+Status GatewayTransaction::run_commit(bool shares_prefixes) {
+  SpanJob job{.locks = access_->claimed(), .anchor = choose_anchor()};
   job.locks.add_anchor(job.anchor);
-  job.add_checks = std::bind_front(&GatewayTransaction::add_checks, this);
-  job.body = [this](const LockedAccess& locked, SpanWork* work) {
+  job.add_checks = [&](const LockedAccess& locked, ByShard<Request>* requests) {
+    add_checks(locked, requests);
+    if (shares_prefixes) add_footprints(requests);
+  };
+  job.body = [&](const LockedAccess& locked, SpanWork* work) {
+    shares_prefixes = false;  // or two attempts might keep each other from further locks for ever
     *work = {"+OK\r\n", 0, backend_};
     return check_cut(locked);
   };

@@ -43,6 +43,9 @@ class GatewayTransaction final : public redis::SpanTransaction {
 
  private:
   void add_checks(const LockedAccess& locked, ByShard<Request>* requests) const;
+  void add_footprints(ByShard<Request>* requests) const;
+  int choose_anchor() const;
+  Status run_commit(bool shares_prefixes);
   Status fetch_scanned_deadlines();
   Status check_cut(const LockedAccess& locked) const;
 
