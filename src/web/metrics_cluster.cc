@@ -74,6 +74,20 @@ Status check_replicas(const cluster::ClusterView& view) {
   return {};
 }
 
+void add_gateway_queue(const cluster::TransactionCounters& counters, MetricSet* metrics) {
+  metrics->gauge("gateway_queued_requests", counters.queued.load(),
+                 "Requests that wait to begin on this gateway.");
+  metrics->counter("gateway_queue_wait_seconds_total",
+                   static_cast<double>(counters.queue_wait_ns) / 1e9,
+                   "How long requests have waited before they began.");
+  metrics->counter("gateway_batched_requests_total", counters.batched,
+                   "Queued requests that have shared a transaction with others.");
+  metrics->counter("gateway_dropped_requests_total", counters.dropped,
+                   "Queued requests that did not run because their clients had left.");
+  metrics->counter("gateway_refused_requests_total", counters.refused,
+                   "Queued requests that got TRYAGAIN after 15 seconds.");
+}
+
 void add_transactions(const cluster::ClusterView& view, MetricSet* metrics) {
   const cluster::TransactionCounters& counters = view.context.coordinator.counters;
   metrics->counter("cluster_forwarded_requests_total", counters.forwarded,
@@ -121,6 +135,7 @@ void add_cluster_metrics(const redis::ServerState& server, MetricSet* metrics) {
                  "Whether this node keeps its remaining disk space for deletions.");
   cluster_metrics::add_totals(*topology, metrics);
   cluster_metrics::add_transactions(view, metrics);
+  cluster_metrics::add_gateway_queue(view.context.coordinator.counters, metrics);
   const auto add_shard = [&](const cluster::ShardView& shard) {
     metrics->set_shard(shard_label(shard.group));
     cluster_metrics::add_shard(*topology, shard, metrics);

@@ -97,6 +97,7 @@ class SpanClient {
     if (job.keys.size() > 1 && (scans_ || world_.random.one_in(4))) job.keys.pop_back();
     for (const std::string& key : job.keys) job.locks.add_key(key);
     job.anchor = cluster::slot_of(world_.pick(job.keys));
+    job.has_hot_anchor = world_.random.one_in(4);
     job.body = [&](cluster::LockedAccess& access, cluster::SpanWork* work) {
       work->backend = std::make_shared<SpanBackend>(&access, job.anchor, kSpanMemory);
       return execute(*work->backend, &work->reply);

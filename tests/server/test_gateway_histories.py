@@ -15,7 +15,7 @@ from transaction_load import TransactionLoad, find_anomaly
 
 HISTORIES_PER_CLUSTER = 10
 WAYS = {"by_command", "by_cluster_port", "by_pipeline", "by_multi", "by_watch", "by_script",
-        "by_begin", "by_reading", "by_snapshot"}
+        "by_begin", "by_reading", "by_snapshot", "by_crowd"}
 
 
 def run_history(cluster, seed, faults, ways=frozenset()):
@@ -37,6 +37,10 @@ def run_history(cluster, seed, faults, ways=frozenset()):
     return load.history
 
 
+def index_documents(cluster):
+    assert cluster.nodes[0].gateway()("ASH.INDEX", "CREATE", "name", "FIELD", "name") == "OK"
+
+
 def check_nodes(cluster):
     cluster.settle()
     cluster.check_replicas()
@@ -47,6 +51,7 @@ def check_nodes(cluster):
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     with make_faulty_cluster(tmp_path_factory.mktemp("cluster"), shards=3, gateway=True) as made:
+        index_documents(made)
         yield made
 
 
@@ -107,6 +112,7 @@ def test_a_doctored_history_is_caught(history, tmp_path, doctor, names):
 def test_random_histories_are_strictly_serializable(tmp_path, first):
     shards = random.Random(first).choice([2, 3, 4])
     with make_faulty_cluster(tmp_path, shards=shards, gateway=True) as cluster:
+        index_documents(cluster)
         for seed in range(first, min(first + HISTORIES_PER_CLUSTER, SEED + HISTORIES)):
             generator = random.Random(f"faults {seed}")
             change = generator.choice([[], [], [], ["split"], ["resize"]])

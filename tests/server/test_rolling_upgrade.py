@@ -2,7 +2,8 @@
 
 They are built from git history, unless ASHLAR_PREVIOUS_TOOLS (0.2.0) or ASHLAR_GATEWAY_TOOLS
 (0.3.0) names a folder that has that release's ashlar-server and libashlar_raft.so. The latter's
-Python package is looked for in ../bindings/python, as in a build folder.
+Python package is looked for in ../bindings/python, as in a build folder. ASHLAR_LATEST_TOOLS
+names the folder of 0.4.0.
 """
 import contextlib
 import os
@@ -22,7 +23,7 @@ from recorded_load import Workload
 from replicas import ask, copies, expect_equal, info, repeating, wait_for_error, wait_for_link
 from servers import wait_until
 from test_cluster_histories import Nemesis, make_faulty_cluster
-from test_gateway_histories import check_nodes, run_history
+from test_gateway_histories import check_nodes, index_documents, run_history
 from transaction_load import TransactionLoad, find_anomaly
 from upgrades import (BASELINE, NEWEST, check_filled, expect_refusal, fill, format_of,
                       upgrade_status)
@@ -31,6 +32,7 @@ pytestmark = pytest.mark.long
 
 PREVIOUS_COMMIT = "27ff404314e8222f099c4775a0f4f5c1d0f9ac2c"
 GATEWAY_COMMIT = "4f49dcfa3ed1992622ee9946388e39e96815146e"
+LATEST_COMMIT = "2c91bc4ea31a85a659640363804cc56b8a4f80c0"
 PREVIOUS_FORMAT = BASELINE
 RAISE = "ASH.UPGRADE", "RAISE"
 PASSING_ERRORS = {"MOVED", "TRYAGAIN", "CLUSTERDOWN", "UNCERTAIN", "BROKEN", "CONFLICT",
@@ -214,11 +216,15 @@ def test_gateways_upgrade_node_by_node(tmp_path, earlier, new):
 
 
 @pytest.mark.parametrize("older_nodes", [1, 2])
-def test_histories_under_faults_with_gateways_of_both_releases(tmp_path, earlier, older_nodes):
+@pytest.mark.parametrize("release", [(GATEWAY_COMMIT, "ASHLAR_GATEWAY_TOOLS"),
+                                     (LATEST_COMMIT, "ASHLAR_LATEST_TOOLS")], ids=["0.3", "0.4"])
+def test_histories_under_faults_with_gateways_of_both_releases(tmp_path, new, release, older_nodes):
+    earlier = server_of(*release, new)
     cluster = make_faulty_cluster(tmp_path, shards=4, gateway=True)
     for node in cluster.nodes[:older_nodes]:
         node.program = earlier
     with cluster:
+        index_documents(cluster)
         for seed, fault in enumerate([*Nemesis.FAULTS, "split"]):
             run_history(cluster, 100 * older_nodes + seed, [fault])
         check_nodes(cluster)

@@ -111,6 +111,12 @@ class Steps:
             return dict(zip(keys, reply[1][1::2]))
         return Step([name, f"{self.load.name}:{kind}:"], reads=reads)
 
+    def look_up(self):
+        """Uses an index, if the cluster has one on "name"."""
+        key = self.random.choice(self.keys("document"))
+        return Step(["ASH.FIND", f"{self.load.name}:document:", json.dumps({"name": key})],
+                    reads=lambda reply: {key: reply[1][1]})
+
     def update(self):
         number = next(self.load.values)
         return Step(["ASH.UPDATE", f"{self.load.name}:document:", "",
@@ -142,7 +148,7 @@ class Worker:
     def run(self):
         ways = [self.by_reading, self.by_snapshot] if self.home else [
             self.by_command, self.by_cluster_port, self.by_pipeline, self.by_multi, self.by_watch,
-            self.by_script, self.by_begin]
+            self.by_script, self.by_begin, self.by_crowd]
         with contextlib.closing(self):
             while not self.load.is_over.wait(self.random.uniform(0, 0.2 if self.home else 0.05)):
                 self.perform(self.random.choice(ways))
@@ -243,6 +249,21 @@ class Worker:
             except Refused as error:
                 self.load.errors.append(str(error))
 
+    def by_crowd(self):
+        """Several connections send at once, so that the gateway runs their requests together."""
+        with contextlib.ExitStack() as stack:
+            sent = [(stack.enter_context(contextlib.closing(Client(self.port, 2, self.timeout))),
+                     self.begin(), [self.steps.append(), self.steps.read_several()])
+                    for _ in range(4)]
+            for client, transaction, steps in sent:
+                client.pipeline([["MULTI"], *(step.command for step in steps)])
+                transaction.plan(steps)
+            for client, transaction, _ in sent:
+                transaction.outcome = "unknown"
+                client.send("EXEC")
+            for client, transaction, steps in sent:
+                self.conclude(transaction, steps, client.read(), lambda reply: reply)
+
     def by_multi(self):
         self.run_in_multi(self.begin(), self.steps.some(2, 4))
 
@@ -271,7 +292,7 @@ class Worker:
     def by_begin(self):
         transaction = self.begin()
         self.send_begin()
-        for step in self.steps.some(1, 3):
+        for step in [self.steps.look_up()] * self.random.randint(0, 1) + self.steps.some(1, 3):
             self.take(transaction, step)
         if self.random.random() < 0.1:
             self.call("ASH.ROLLBACK")
@@ -290,7 +311,7 @@ class Worker:
 
     def by_creating_all(self):
         self.call("MSETNX", *(part for key in self.steps.keys("text", "document") for part in (
-            key, "" if kind_of(key) == "text" else '{"numbers":[]}')))
+            key, "" if kind_of(key) == "text" else json.dumps({"name": key, "numbers": []}))))
 
 
 class TransactionLoad(Workload):

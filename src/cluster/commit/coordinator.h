@@ -33,6 +33,12 @@ struct TransactionCounters {
   std::atomic<uint64_t> restarts{0};
   std::atomic<uint64_t> cuts{0};
   std::atomic<uint64_t> forwarded{0};
+  // Of the requests that run on this gateway.
+  std::atomic<uint64_t> queued{0};  // at present
+  std::atomic<uint64_t> queue_wait_ns{0};
+  std::atomic<uint64_t> batched{0};
+  std::atomic<uint64_t> dropped{0};
+  std::atomic<uint64_t> refused{0};
   // On the shards that it leads.
   std::atomic<uint64_t> lock_waits{0};
   std::atomic<uint64_t> lock_wait_ns{0};

@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-#include "commands/script/script_cache.h"
+#include "cluster/gateway/errand.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -24,93 +24,6 @@ std::string describe_rules(const redis::User& user) {
 }
 
 }  // namespace
-
-// One unit of one client, from its first attempt to its reply.
-//
-// Threads: the client's event loop, except while it runs in the pool.
-class Gateway::Errand : public std::enable_shared_from_this<Errand> {
- public:
-  Errand(Gateway* gateway, redis::ClientPointer client, std::size_t loop)
-      : gateway_(*gateway),
-        server_(gateway->view_.context.server),
-        executor_(gateway->view_.context.parts.executor),
-        client_(std::move(client)),
-        loop_(loop),
-        hub_(gateway->calls_.hub(loop)),
-        unit_(Unit::plan(*client_, gateway->view_.context.parts, *topology())),
-        route_(route_of(*client_)) {
-    if (unit_.writes()) id_ = gateway_.lanes_.take();
-    renew_deadline();
-  }
-
-  void attempt();
-  void end_wait(bool with_error);
-  // [SRV-5] While it runs here, or pauses, the check follows.
-  void check_wait() {
-    if ((call_ != 0 || sleeping_ != nullptr) && !is_still_permitted()) end_wait(true);
-  }
-
- private:
-  std::shared_ptr<const Topology> topology() const {
-    return gateway_.view_.context.directory.topology();
-  }
-  void after(std::chrono::milliseconds delay, std::function<void()> task) const {
-    gateway_.view_.context.parts.loops[loop_].events.post_after(delay, std::move(task));
-  }
-  void renew_deadline() { route_.found.deadline_ns = redis::steady_ns() + kRequestTimeoutNs; }
-  uint64_t time_left_ns() const {
-    return route_.found.deadline_ns - std::min(route_.found.deadline_ns, redis::steady_ns());
-  }
-  void await_messages();
-  void forward(const ShardView& shard, bool with_details);
-  void add_scripts(ForwardedRequest* request,
-                   std::vector<std::shared_ptr<const scripts::Script>>* kept) const;
-  void take_details(NodeId leader, const ReplyDetails& details);
-  void take_answer(NodeId leader, CallHub::Event event, std::string_view payload);
-  void learn(const ForwardedReply& refusal);
-  void retry();
-  void join_line();
-  // These four run in the pool.
-  static void serve_line(Gateway& gateway, const std::vector<LockId>& slots);
-  static std::vector<std::shared_ptr<Errand>> run_together(Gateway& gateway,
-                                                           const std::vector<LockId>& slots);
-  void run_here();
-  void conclude(UnitRunner::Ending result, uint64_t begun_ns);
-  void park() const;
-  void sleep(std::shared_ptr<Sleep> shared);
-  void note_wait(uint64_t timeout_ms, bool needs_timer);
-  bool is_still_permitted();
-  void finish_wait();
-  void fail(const Status& error);
-  void finish(std::string reply);
-
-  Gateway& gateway_;
-  redis::ServerState& server_;
-  redis::Executor& executor_;
-  const redis::ClientPointer client_;
-  const std::size_t loop_;
-  CallHub& hub_;
-  Unit unit_;
-  ClientRoute& route_;
-  WriteId id_;
-  uint64_t call_ = 0;  // that is forwarded
-  int uncertain_replies_ = 0;
-  bool sends_scripts_ = false;
-  bool is_uncertain_ = false;
-  bool is_busy_ = false;  // the last attempt has found a leader, but locked keys
-
-  // Of a blocking command.
-  bool is_waiting_ = false;
-  bool has_waited_ = false;  // in the present attempt
-  bool has_timer_ = false;
-  uint64_t sleeps_ = 0;
-  uint64_t wait_ends_ns_ = 0;  // 0: never
-  std::optional<bool> ends_with_error_;
-  Status refusal_;  // by rules that have changed since it began
-  std::shared_ptr<Sleep> sleeping_;
-  const uint64_t arrival_ns_ = redis::steady_ns();
-  bool runs_alone_ = false;
-};
 
 void Gateway::Errand::attempt() {
   if (hub_.is_stopped()) return;
@@ -139,10 +52,10 @@ void Gateway::Errand::attempt() {
   const bool pops = plan.way == RequestPlan::Way::kTransaction &&
                     unit_.kind == Unit::Kind::kCommand && unit_.writes() &&
                     (unit_.flags & redis::kBlocking) != 0;
-  if (pops && !runs_alone_ && id_.attempt == 0 && client_->tracker == nullptr &&
+  if (pops && batch_units_ > 1 && id_.attempt == 0 && client_->tracker == nullptr &&
       client_->watches.empty())
     return join_line();
-  gateway_.pool_->submit([self = shared_from_this()] { self->run_here(); });
+  enqueue();
 }
 
 // [GATE-2]
@@ -196,7 +109,7 @@ void Gateway::Errand::forward(const ShardView& shard, bool with_details) {
   });
   std::vector<std::shared_ptr<const scripts::Script>> kept;
   if ((unit_.flags & redis::kScript) != 0) add_scripts(&request, &kept);
-  gateway_.view_.context.coordinator.counters.forwarded.fetch_add(1, std::memory_order_relaxed);
+  counters().forwarded.fetch_add(1, std::memory_order_relaxed);
   if (with_details) {
     request.details = {time_left_ns() / 1'000'000, server_.hooks->has_monitors()
                                                        ? std::string_view(client.record->address)
@@ -303,7 +216,7 @@ void Gateway::Errand::serve_line(Gateway& gateway, const std::vector<LockId>& sl
 // Returns the errands that it has taken from the line.
 std::vector<std::shared_ptr<Gateway::Errand>> Gateway::Errand::run_together(
     Gateway& gateway, const std::vector<LockId>& slots) {
-  constexpr std::size_t kLargestGroup = 128;
+  constexpr std::size_t kLargestGroup = AdmissionQueue::kMaximumBatchUnits;
   const uint64_t begun_ns = redis::steady_ns();
   std::vector<std::shared_ptr<Errand>> group;
   group.reserve(kLargestGroup);
@@ -318,33 +231,30 @@ std::vector<std::shared_ptr<Gateway::Errand>> Gateway::Errand::run_together(
     }
     return members;
   };
-  std::vector<std::optional<UnitRunner::Ending>> endings;
-  try {
-    endings = gateway.runner_.run_group(take_members);
-  } catch (const std::bad_alloc&) {
-    endings.resize(group.size());
-    for (auto& ending : endings) ending = {redis::uncertain_error("the server ran out of memory")};
-  }
-  for (std::size_t at = 0; at < group.size(); ++at) {
-    if (std::optional<UnitRunner::Ending>& ending = endings[at]) {
-      group[at]->conclude(std::move(*ending), begun_ns);
-    } else {
-      group[at]->runs_alone_ = true;
-      group[at]->hub_.post([errand = group[at]] { errand->attempt(); });
-    }
-  }
+  conclude_all(group, gateway.runner_.run_group(take_members, nullptr), begun_ns, 1);
   return group;
 }
 
-void Gateway::Errand::run_here() {
-  const uint64_t begun_ns = redis::steady_ns();
-  UnitRunner::Ending ending;
+UnitRunner::Ending Gateway::Errand::run_here(Deferral* deferral) {
   try {
-    ending = gateway_.runner_.run(*client_, unit_, &id_);
+    return gateway_.runner_.run(*client_, unit_, &id_, deferral);
   } catch (const std::bad_alloc&) {
-    ending.status = redis::uncertain_error("the server ran out of memory");
+    return {redis::uncertain_error("the server ran out of memory")};
   }
-  conclude(std::move(ending), begun_ns);
+}
+
+void Gateway::Errand::conclude_all(const Errands& errands,
+                                   std::vector<std::optional<UnitRunner::Ending>> endings,
+                                   uint64_t begun_ns, std::size_t batch_units) {
+  endings.resize(errands.size());
+  for (std::size_t at = 0; at < errands.size(); ++at) {
+    if (std::optional<UnitRunner::Ending>& ending = endings[at]) {
+      errands[at]->conclude(std::move(*ending), begun_ns);
+    } else {
+      errands[at]->batch_units_ = batch_units;
+      errands[at]->hub_.post([errand = errands[at]] { errand->attempt(); });
+    }
+  }
 }
 
 void Gateway::Errand::conclude(UnitRunner::Ending result, uint64_t begun_ns) {
@@ -430,6 +340,10 @@ void Gateway::Errand::finish_wait() {
 
 // A run that has failed for another reason is repeated one command at a time.
 void Gateway::Errand::fail(const Status& error) {
+  // A request that has spent its time in a queue says nothing about the cluster's health.
+  if (redis::kind_of(error) == redis::ErrorKind::kClusterDown &&
+      waited_ns_ > kRequestTimeoutNs / 2 && topology()->has_all_leaders())
+    return fail(Patience::failure(Outcome::kBusy));
   is_uncertain_ = redis::is_uncertain(error);
   client_->nested_errors.clear();
   std::string reply;

@@ -8,12 +8,14 @@
 #include <unordered_map>
 #include <vector>
 
+#include "cluster/gateway/admission.h"
 #include "cluster/gateway/call_service.h"
 #include "cluster/gateway/unit_runner.h"
 
 namespace ashlar::cluster {
 
-// A unit that one shard can run is forwarded from the event loop. Any other goes to a thread.
+// A unit that one shard can run is forwarded from the event loop. Any other waits in a queue
+// for a thread.
 //
 // [GATE-1] A client has one unit under way, so its commands take effect in order.
 // [GATE-2] A message is sent by the node that runs its unit. Before another node may send a
@@ -37,6 +39,13 @@ class Gateway {
 
  private:
   class Errand;
+  using Errands = std::vector<std::shared_ptr<Errand>>;
+
+  // These are in errand_queue.cc. The first runs in the pool, and the others on that event loop.
+  void run_batch(std::size_t loop, AdmissionQueue::Ticket first, const Errands& errands);
+  void admit(std::size_t loop) ASHLAR_REQUIRES(queue_mutex_);
+  // Ends the waits of clients that have left, and those that are too long.
+  void sweep(std::size_t loop);
 
   const ClusterView& view_;
   CallService& calls_;
@@ -49,6 +58,11 @@ class Gateway {
   Mutex lines_mutex_;
   std::map<std::vector<LockId>, std::multimap<uint64_t, std::shared_ptr<Errand>>> lines_
       ASHLAR_GUARDED_BY(lines_mutex_);
+  Mutex queue_mutex_;
+  AdmissionQueue queue_ ASHLAR_GUARDED_BY(queue_mutex_);
+  std::map<AdmissionQueue::Ticket, std::shared_ptr<Errand>> queued_ ASHLAR_GUARDED_BY(queue_mutex_);
+  AdmissionQueue::Ticket last_ticket_ ASHLAR_GUARDED_BY(queue_mutex_) = 0;
+  bool has_sweep_timer_ ASHLAR_GUARDED_BY(queue_mutex_) = false;
   const redis::Command* const eval_;
   const redis::Command* const eval_ro_;
   std::unique_ptr<RequestPool> pool_;

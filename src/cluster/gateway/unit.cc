@@ -168,6 +168,16 @@ LockSet Unit::locks(const redis::Client& client) const {
   return wanted;
 }
 
+std::optional<std::size_t> Unit::bytes_in_batch(const redis::Client& client) const {
+  bool may_share = client.tracker == nullptr && !slots.covers_shard;
+  std::size_t bytes = 0;
+  for_each_command(client, [&](const Command& command, redis::Arguments arguments) {
+    may_share = may_share && may_join_run(command) && !has_hidden_keys(command, arguments);
+    for (const std::string_view argument : arguments) bytes += argument.size();
+  });
+  return may_share ? std::optional(bytes) : std::nullopt;
+}
+
 bool Unit::has_leaders(const Topology& topology) const {
   if (topology.has_all_leaders()) return true;
   return topology.is_complete() && !slots.covers_shard &&

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "cluster/commit/coordinator.h"
@@ -29,6 +30,9 @@ struct Unit {
   void for_each_command(const redis::Client& client, const Visit& visit) const;
   // What it locks first if it runs on the gateway. Unlike `slots`, that has names and prefixes.
   LockSet locks(const redis::Client& client) const;
+  // The size of its arguments. Nullopt if it must not share a transaction with other clients'
+  // units.
+  std::optional<std::size_t> bytes_in_batch(const redis::Client& client) const;
   // Null unless that shard can run it alone.
   const ShardView* only_shard(const Topology& topology) const;
   // Whether each shard that it is known to need has a leader.

@@ -1,6 +1,7 @@
-// Workers that wait for the same queues would take turns at their locks, with three Raft rounds for
-// each job. So one transaction serves all of them.
+// Clients that need the same keys would take turns at their locks, with three Raft rounds each. So
+// one transaction serves all of them.
 #include <algorithm>
+#include <iterator>
 
 #include "base/try.h"
 #include "cluster/gateway/tracked_writes.h"
@@ -12,26 +13,47 @@ namespace ashlar::cluster {
 class UnitRunner::Group {
  public:
   Group(const UnitRunner* runner, TakeMembers take_members)
-      : runner_(*runner), take_members_(std::move(take_members)) {
-    add(take_members_(nullptr));
-  }
+      : runner_(*runner), take_members_(std::move(take_members)) {}
 
-  std::vector<std::optional<Ending>> run() {
-    const Member first = parts_.front().member;
-    SpanJob job = job_for(first.client, first.unit);
-    for (const Part& part : parts_) job.locks.merge(part.member.unit.locks(part.member.client));
+  std::vector<std::optional<Ending>> run(Deferral* deferral) {
+    add(take_members_(nullptr));
+    const Member first = members_.front();
+    SpanJob job{.locks = {LockMode::kExclusive},
+                .anchor = first.unit.anchor,
+                .is_pipeline = true,
+                .deferral = deferral};
+    for (const auto& [client, unit] : members_) {
+      SpanJob own = job_for(client, unit);
+      job.locks.merge(own.locks);
+      std::ranges::move(own.keys, std::back_inserter(job.keys));
+    }
+    if (deferral != nullptr) choose_hot_anchor(&job);
+    std::ranges::sort(job.keys);
+    job.keys.erase(std::ranges::unique(job.keys).begin(), job.keys.end());
     job.body = [this, held = job.locks](LockedAccess& access, SpanWork* work) {
       // Only before the first commit, whose receipt fixes the members.
       if (const TakeMembers take = std::exchange(take_members_, nullptr)) add(take(&held));
-      return run_members(access, work);
+      return runner_.run_until_exact(members_, kUnitMemoryDivisor, access, work,
+                                     [&] { return run_members(access, work); });
     };
     job.observer = observe_tracked_writes(runner_.view_, *first.client.record);
     WriteId id = runner_.lanes_.take();
-    Result<SpanWork> work = run_span_job(&job, &id,
-                                         Patience(&runner_.coordinator_, runner_.is_stopping_,
-                                                  route_of(first.client).found.deadline_ns));
+    // The oldest member of a backlog may have no time left to learn the outcome for the others.
+    const uint64_t deadline_ns = deferral != nullptr ? 0 : route_of(first.client).found.deadline_ns;
+    Result<SpanWork> work =
+        run_span_job(&job, &id, Patience(&runner_.coordinator_, runner_.is_stopping_, deadline_ns));
     if (!redis::is_uncertain(work.status())) runner_.lanes_.give_back(id);
     return work.ok() ? share_out(&*work) : give_up(work.status());
+  }
+
+  std::vector<std::optional<Ending>> give_up(const Status& failure) {
+    std::vector<std::optional<Ending>> endings;
+    for (Part& part : parts_) {
+      part.reset();
+      const bool is_uncertain = redis::is_uncertain(failure) && part.member.unit.writes();
+      endings.push_back(is_uncertain ? std::optional(Ending{failure}) : std::nullopt);
+    }
+    return endings;
   }
 
  private:
@@ -51,13 +73,26 @@ class UnitRunner::Group {
   };
 
   void add(const std::vector<Member>& members) {
-    for (const Member& member : members)
+    for (const Member& member : members) {
       parts_.push_back({member, member.client.wait, member.client.lookups});
+      members_.push_back(member);
+    }
+  }
+
+  // The anchor's shard is the home, whose locks end one round before the others.
+  void choose_hot_anchor(SpanJob* job) const {
+    for (const LockId slot : members_.front().unit.slots.ids) {
+      const std::size_t users = std::ranges::count_if(members_, [slot](const Member& member) {
+        return std::ranges::binary_search(member.unit.slots.ids, slot);
+      });
+      if (2 * users <= members_.size()) continue;
+      job->anchor = static_cast<int>(slot);
+      job->has_hot_anchor = true;
+      return;
+    }
   }
 
   Status run_members(LockedAccess& access, SpanWork* work) {
-    work->backend = std::make_shared<SpanBackend>(&access, parts_.front().member.unit.anchor,
-                                                  runner_.command_bytes_ / kUnitMemoryDivisor);
     for (Part& part : parts_) {
       part.reset();
       SpanWork own{{}, 0, work->backend};
@@ -68,7 +103,9 @@ class UnitRunner::Group {
         const bool fits = work->reply.size() + own.reply.size() < Receipt::kMaximumReplyBytes / 2;
         return fits ? Status() : Status::busy("the member has to run alone");
       };
+      const redis::BatchState before = frame.client;
       const bool has_run = runner_.run_body(frame, part.member.unit, access, &own).ok();
+      static_cast<redis::BatchState&>(frame.client) = before;
       ASHLAR_TRY(access.failure());
       part.awaited = std::move(own.awaited);
       append_prefixed(&work->reply, has_run && part.awaited.empty() ? own.reply : "");
@@ -101,23 +138,20 @@ class UnitRunner::Group {
     return endings;
   }
 
-  std::vector<std::optional<Ending>> give_up(const Status& failure) {
-    std::vector<std::optional<Ending>> endings;
-    for (Part& part : parts_) {
-      part.reset();
-      endings.push_back(redis::is_uncertain(failure) ? std::optional(Ending{failure})
-                                                     : std::nullopt);
-    }
-    return endings;
-  }
-
   const UnitRunner& runner_;
   TakeMembers take_members_;
   std::vector<Part> parts_;
+  std::vector<Member> members_;  // of the parts
 };
 
-std::vector<std::optional<UnitRunner::Ending>> UnitRunner::run_group(TakeMembers take_members) {
-  return Group(this, std::move(take_members)).run();
+std::vector<std::optional<UnitRunner::Ending>> UnitRunner::run_group(TakeMembers take_members,
+                                                                     Deferral* deferral) {
+  Group group(this, std::move(take_members));
+  try {
+    return group.run(deferral);
+  } catch (const std::bad_alloc&) {
+    return group.give_up(redis::uncertain_error("the server ran out of memory"));
+  }
 }
 
 }  // namespace ashlar::cluster

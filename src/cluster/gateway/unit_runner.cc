@@ -54,6 +54,19 @@ Status read_ahead(const Client& client, const std::vector<std::string>& own, Spa
   return keys.size() > 1 ? backend.prefetch(keys, false) : Status();
 }
 
+// Whether a trial run may find keys that the unit does not name, and would have no lasting effect.
+bool gains_from_guessing(const UnitRunner::Member& member) {
+  bool is_opaque = member.unit.kind != Unit::Kind::kCommand;
+  bool has_lasting_effect = false;
+  member.unit.for_each_command(
+      member.client, [&](const Command& command, redis::Arguments arguments) {
+        if (command.has(redis::kScript) || has_hidden_keys(command, arguments)) is_opaque = true;
+        if (command.has(redis::kNoScript | redis::kAdmin) && !command.has(redis::kScript))
+          has_lasting_effect = true;
+      });
+  return is_opaque && !has_lasting_effect;
+}
+
 GatewayTransaction& transaction_of(const Client& client) {
   return static_cast<GatewayTransaction&>(*client.transaction->span);
 }
@@ -92,12 +105,14 @@ Patience UnitRunner::patience_for(const Client& client) const {
       route_of(client).found.deadline_ns);
 }
 
-UnitRunner::Ending UnitRunner::run(Client& client, const Unit& unit, WriteId* id) {
+UnitRunner::Ending UnitRunner::run(Client& client, const Unit& unit, WriteId* id,
+                                   Deferral* deferral) {
   using enum RequestPlan::Way;
   const RequestPlan plan =
       unit.kind == Unit::Kind::kRun ? RequestPlan{kTransaction} : route_of(client).plan;
   redis::Effects effects;
-  const Frame frame{.client = client, .effects = effects, .handler = plan.handler};
+  const Frame frame{
+      .client = client, .effects = effects, .handler = plan.handler, .deferral = deferral};
   Ending ending;
   if (plan.way == kWatch) {
     ending.status = watch(client, &ending.work);
@@ -278,6 +293,8 @@ Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, Wr
   const redis::Lookups lookups = client.lookups;
   const redis::Wait waited = client.wait;
   SpanJob job = job_for(client, unit);
+  job.deferral = frame.deferral;
+  const Member members[] = {{client, unit}};
   job.add_checks = [&](const LockedAccess& access, ByShard<Request>* requests) {
     if (unit.kind != Unit::Kind::kExec || !client.route.is_gateway()) return;
     for (const redis::Watch& each : before.watches) {
@@ -294,12 +311,12 @@ Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, Wr
       static_cast<redis::BatchState&>(client) = before;
       return ran;
     };
-    Status status = run_until_exact(frame, unit, access, work, run_once);
+    Status status = run_until_exact(members, frame.memory_divisor, access, work, run_once);
     // A new unique value lifts the rules of the client port, as it does in the shard's writer.
     std::optional<int>& only_slot = route_of(client).found.only_slot;
     if (status.ok() && only_slot && takes_unique_value(access, *work->backend)) {
       only_slot.reset();
-      status = run_until_exact(frame, unit, access, work, run_once);
+      status = run_until_exact(members, frame.memory_divisor, access, work, run_once);
     }
     *lacks_memory = access.failure().ok() && redis::kind_of(status) == redis::ErrorKind::kTooLarge;
     return status;
@@ -318,39 +335,34 @@ Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, Wr
 }
 
 // See RowFetcher. Guessing begins later each time that it has gained little.
-Status UnitRunner::run_until_exact(const Frame& frame, const Unit& unit, LockedAccess& access,
-                                   SpanWork* work, const std::function<Status()>& run_once) const {
+Status UnitRunner::run_until_exact(std::span<const Member> members, std::size_t memory_divisor,
+                                   LockedAccess& access, SpanWork* work,
+                                   const std::function<Status()>& run_once) const {
   constexpr int kMaximumGuessingRuns = 24;
-  redis::OncePerRequest& log_lines = frame.client.log_lines;
-  redis::OncePerRequest& calls = frame.client.nested_calls;
-  const redis::Request& first = frame.client.request();
-  const bool is_opaque = unit.kind != Unit::Kind::kCommand || (unit.flags & redis::kScript) != 0 ||
-                         has_hidden_keys(*first.command, frame.client.arguments_of(first));
-  int runs_left = is_opaque ? kMaximumGuessingRuns : 0;
-  unit.for_each_command(frame.client, [&](const Command& command, redis::Arguments /*arguments*/) {
-    const bool has_lasting_effect =
-        command.has(redis::kNoScript | redis::kAdmin) && !command.has(redis::kScript);
-    if (has_lasting_effect) runs_left = 0;
-  });
+  int runs_left = std::ranges::any_of(members, gains_from_guessing) ? kMaximumGuessingRuns : 0;
   for (std::size_t exact_misses = 8;; --runs_left) {
-    *work = {
-        {},
-        0,
-        std::make_shared<SpanBackend>(&access, unit.anchor, command_bytes_ / frame.memory_divisor)};
+    *work = {{},
+             0,
+             std::make_shared<SpanBackend>(&access, members.front().unit.anchor,
+                                           command_bytes_ / memory_divisor)};
     RowFetcher& fetcher = work->backend->fetcher();
-    std::pair<uint64_t, uint64_t> unmuted;
-    if (runs_left > 0)
-      fetcher.guess_after(exact_misses, [&] { unmuted = {log_lines.mute(), calls.mute()}; });
+    std::vector<std::pair<redis::OncePerRequest*, uint64_t>> muted;
+    const auto mute = [&] {
+      for (const Member& member : members) {
+        for (redis::OncePerRequest* once : {&member.client.log_lines, &member.client.nested_calls})
+          muted.emplace_back(once, once->mute());
+      }
+    };
+    if (runs_left > 0) fetcher.guess_after(exact_misses, mute);
     Status status = run_once();
     if (fetcher.guesses() == 0) return status;
-    std::tie(log_lines.done, calls.done) = unmuted;
+    for (const auto& [once, done] : muted) once->done = done;
     // Any other error, even a timeout, may be due to a wrong guess.
     if (status.message().ends_with(redis::script_commands::kScriptKilled)) return status;
     ASHLAR_TRY_ASSIGN(const bool has_all, fetcher.fetch_announced());
     const bool fits =
-        has_all && access.fetched.recent_bytes() <= command_bytes_ / frame.memory_divisor / 4;
-    if (!fits && frame.memory_divisor > 1)
-      return Status::too_large("the request needs more memory");
+        has_all && access.fetched.recent_bytes() <= command_bytes_ / memory_divisor / 4;
+    if (!fits && memory_divisor > 1) return Status::too_large("the request needs more memory");
     if (!fits) runs_left = 0;
     if (fetcher.guesses() < exact_misses) exact_misses *= 4;
   }

@@ -28,13 +28,14 @@ class UnitRunner {
   UnitRunner(const ClusterView* view, Lanes* lanes, std::function<bool()> is_stopping);
 
   // Leaves the request unanswered. With SpanWork::awaited, client.wait says what it waits for.
-  Ending run(redis::Client& client, const Unit& unit, WriteId* id);
+  // `deferral` may be null.
+  Ending run(redis::Client& client, const Unit& unit, WriteId* id, Deferral* deferral);
 
-  // Runs blocking commands that have the same slots in one transaction, in their order. One without
-  // an ending has had no effect, and has to run alone. It is in unit_groups.cc.
+  // Runs the units of several clients in one transaction, in their order. One without an ending
+  // has had no effect, and has to run again. It is in unit_groups.cc.
   // `take_members` is called with null, and once the locks are held for those that have come since.
   using TakeMembers = std::function<std::vector<Member>(const LockSet* held)>;
-  std::vector<std::optional<Ending>> run_group(TakeMembers take_members);
+  std::vector<std::optional<Ending>> run_group(TakeMembers take_members, Deferral* deferral);
   Result<std::unique_ptr<redis::SpanTransaction>> begin(const redis::Client& client,
                                                         const redis::OpenTransaction& options);
 
@@ -52,6 +53,7 @@ class UnitRunner {
     const redis::Handler* handler = nullptr;  // null: the command's
     std::size_t memory_divisor = 1;
     std::function<Status()> check{};  // after the handler; an error undoes it
+    Deferral* deferral = nullptr;
   };
 
   Patience patience_for(const redis::Client& client) const;
@@ -62,7 +64,8 @@ class UnitRunner {
   Status run_transaction(Frame frame, const Unit& unit, WriteId* id, SpanWork* work) const;
   Result<SpanWork> run_locked(const Frame& frame, const Unit& unit, WriteId* id,
                               bool* lacks_memory) const;
-  Status run_until_exact(const Frame& frame, const Unit& unit, LockedAccess& access, SpanWork* work,
+  Status run_until_exact(std::span<const Member> members, std::size_t memory_divisor,
+                         LockedAccess& access, SpanWork* work,
                          const std::function<Status()>& run_once) const;
   Result<std::unique_ptr<CutAccess>> open_access(const redis::Client& client,
                                                  const redis::OpenTransaction& options) const;

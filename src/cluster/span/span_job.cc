@@ -46,6 +46,7 @@ class SpanAttempt {
 };
 
 // Jobs with many slots line up at their first shard, and then find the others free or about to be.
+// Those with a hot anchor line up there.
 Status SpanAttempt::lock(bool in_order) {
   ByShard<Request> requests = access_.plan(job_.locks, job_.keys);
   if (job_.locks_whole_slots) {
@@ -53,10 +54,11 @@ Status SpanAttempt::lock(bool in_order) {
       request.locks.names = {request.locks.names.prefixes, false, {}};
   }
   if (job_.add_checks) job_.add_checks(access_, &requests);
-  if (!in_order && job_.locks.ids.size() >= kManySlots && requests.size() > 1 &&
-      span_->has_leaders(requests)) {
+  if (!in_order && (job_.has_hot_anchor || job_.locks.ids.size() >= kManySlots) &&
+      requests.size() > 1 && span_->has_leaders(requests)) {
     ByShard<Request> first;
-    first.insert(requests.extract(requests.begin()));
+    first.insert(requests.extract(job_.has_hot_anchor ? access_.shard_of(job_.anchor)
+                                                      : requests.begin()->first));
     ASHLAR_TRY(access_.lock(std::move(first), true));
   }
   return access_.lock(std::move(requests), in_order);
@@ -141,6 +143,7 @@ Outcome SpanAttempt::commit(ByShard<std::string> operations) {
 Result<SpanWork> run_span_job(SpanJob* job, WriteId* id, Patience patience) {
   bool in_order = false;
   bool is_fenced = false;
+  if (job->deferral != nullptr) patience.set_old_branch_ms(job->deferral->old_branch_ms);
   for (int races = 0;; ++patience.coordinator().counters.restarts) {
     Outcome outcome = Outcome::kBusy;
     std::optional<Span::Blocker> blocker;
@@ -161,6 +164,11 @@ Result<SpanWork> run_span_job(SpanJob* job, WriteId* id, Patience patience) {
         job->locks.covers_shard = true;
     }
     if (blocker && std::exchange(job->locks_whole_slots, false)) blocker.reset();
+    if (job->deferral != nullptr && id->attempt == 0 && (blocker || outcome != Outcome::kBusy)) {
+      ++patience.coordinator().counters.restarts;
+      *job->deferral = {.is_needed = true, .blocker = blocker, .locks = job->locks};
+      return Patience::failure(outcome);
+    }
     in_order = in_order || outcome == Outcome::kBusy;
     if (patience.try_again(outcome, blocker)) continue;
     return id->attempt == 0 ? Patience::failure(outcome)

@@ -32,6 +32,15 @@ class CommitObserver {
   virtual void after_commit(Outcome outcome) = 0;
 };
 
+// Lets the caller wait for an old branch or for a leader, so that the job's thread need not.
+struct Deferral {
+  uint64_t old_branch_ms = kOldBranchMs;
+  // The job sets the rest.
+  bool is_needed = false;  // it has failed without any effect, and should run again later
+  std::optional<Span::Blocker> blocker{};
+  LockSet locks{};  // that it has turned out to need
+};
+
 struct SpanJob {
   // Of all shards. The job adds those that it turns out to need.
   LockSet locks;
@@ -49,6 +58,8 @@ struct SpanJob {
   // If set, each attempt holds the lock that it returns. Without that lock the attempt counts as
   // busy.
   std::function<std::unique_lock<std::timed_mutex>()> take_turn{};
+  bool has_hot_anchor = false;   // other jobs are likely to hold that slot
+  Deferral* deferral = nullptr;  // null: the job waits
 };
 
 // `id` is used unless the locks are shared. The error is UNCERTAIN only if the job may have

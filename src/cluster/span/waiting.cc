@@ -49,13 +49,9 @@ bool Patience::has_time() const {
 
 // [2PC-7]
 void Patience::await_end(const Span::Blocker& blocker) {
-  constexpr uint64_t kLongestAwaitMs = 5000;
   Outcome outcome = Outcome::kBusy;
   while (outcome == Outcome::kBusy && has_time()) {
-    const uint64_t left_ms = time_left_ns() / 1'000'000 + 1;
-    const Request request{.verb = Verb::kAwait,
-                          .limit = std::min(left_ms, kLongestAwaitMs),
-                          .tokens = {blocker.branch}};
+    const Request request = blocker.await_request(time_left_ns());
     outcome = ask_shards(coordinator_, {{blocker.target, request}}, WaitKind::kLong).worst.outcome;
   }
   if (outcome == Outcome::kOk) old_branch_ms_ *= 2;

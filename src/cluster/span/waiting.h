@@ -31,6 +31,7 @@ class Patience {
   uint64_t time_left_ns() const {
     return deadline_ns_ - std::min(deadline_ns_, coordinator_.now_ns());
   }
+  void set_old_branch_ms(uint64_t age_ms) { old_branch_ms_ = age_ms; }
   std::unique_ptr<Span> new_span(LockMode mode, bool commits_alone = false) const;
   // After an attempt with this outcome, whose span has ended: false if it was the last. It waits
   // for the blocker, or else for a moment unless the outcome is kBusy.
