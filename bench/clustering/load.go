@@ -6,6 +6,7 @@
 //	load ashlar multi|begin CONNECTIONS SECONDS ADDRESS=KEYPREFIX...
 //	load ashlar pipeline CLIENTS SECONDS ADDRESS=FIRSTSLOT-LASTSLOT...
 //	load SYSTEM transfer WAY ACCOUNTS CONNECTIONS SECONDS ADDRESS...
+//	load ashlar crowd WAY CLIENTS SECONDS ADDRESS...
 //	load delay ROUNDTRIPMS LISTENADDRESS=TARGETADDRESS...
 //
 // The connections are spread over the addresses. "failover" kills the leader PID, and then writes
@@ -251,6 +252,9 @@ func inParallel(count int, work func(int)) {
 	group.Wait()
 }
 
+// The attempts that a load has had to repeat, if it counts them.
+var conflicts int64
+
 // "fewest" is the least number of requests that a client finished while all others were running.
 func measure(connections, seconds int, prepareOne func(client int) func()) {
 	requests := make([]func(), connections)
@@ -275,8 +279,9 @@ func measure(connections, seconds int, prepareOne func(client int) func()) {
 		}
 	}
 	sort.Float64s(all)
-	fmt.Printf(`{"rate": %f, "p99_ms": %f, "cpu": %f, "fewest": %d}`+"\n",
-		float64(len(all))/elapsed, all[len(all)*99/100], cpu/elapsed, fewest)
+	fmt.Printf(`{"rate": %f, "p99_ms": %f, "cpu": %f, "fewest": %d, "attempts": %f}`+"\n",
+		float64(len(all))/elapsed, all[len(all)*99/100], cpu/elapsed, fewest,
+		1+float64(conflicts)/float64(len(all)))
 }
 
 func failover(system string, leader int, target string) {
@@ -315,6 +320,8 @@ func main() {
 		runProxies(time.Duration(number(words[1]))*time.Millisecond, words[2:])
 	case len(words) > 6 && words[1] == "transfer":
 		transfers(words[0], words[2], number(words[3]), number(words[4]), number(words[5]), words[6:])
+	case len(words) > 5 && words[1] == "crowd":
+		crowd(words[2], number(words[3]), number(words[4]), words[5:])
 	case len(words) > 4:
 		clients := number(words[2])
 		measure(clients, number(words[3]), func(client int) func() {
