@@ -36,7 +36,9 @@ constexpr std::size_t kMostHeadedAnew = 64 << 10;
 // Records that are asked for before their turn.
 constexpr std::size_t kRecordsAhead = 16;
 // The keys of a queue share their head, and the older ones all come first.
-constexpr int kStreakBeforeSearch = 32;
+constexpr int kStreakBeforeSearch = 2;
+// Stems are first looked for in a merged run of this length.
+constexpr std::size_t kMinimumItemsForStems = 1024;
 
 // Digit by digit, the least significant first (Knuth, TAOCP vol. 3, 5.2.5); stable. A million items
 // take a fifth of the time of std::sort().
@@ -229,6 +231,11 @@ std::shared_ptr<const SortedRuns> MemtableOrder::sorted() {
     fresh = merge(next.runs.back()->items(), fresh);
     next.runs.pop_back();
   }
+  // Frequent scans sort too few records at a time for sort() to find stems.
+  if (fresh.size() >= std::max(kMinimumItemsForStems, 2 * items_without_stems_)) {
+    items_without_stems_ = fresh.size();
+    choose_stems(&fresh, &next);
+  }
   if (!fresh.empty()) next.runs.push_back(std::make_shared<const Run>(std::move(fresh)));
   show(std::move(next));
   sorted_up_to_.store(end, std::memory_order_release);
@@ -354,6 +361,16 @@ bool MemtableOrder::is_behind(std::span<const Item> older, std::span<const Item>
   return compare_keys(memtable_, older.back(), newer.front()) < 0;
 }
 
+const MemtableOrder::Item* MemtableOrder::pass_lower_keys(const Item* at, const Item* end,
+                                                          const Item& bound) const {
+  const auto is_lower = [&](const Item& item) { return compare_keys(memtable_, item, bound) < 0; };
+  if (bound.head != UINT64_MAX) end = pass_lower(at, end, bound.head + 1);
+  if (is_lower(end[-1])) return end;
+  std::ptrdiff_t step = 2;
+  for (; step < end - at && is_lower(at[step]); step *= 2) at += step;
+  return std::partition_point(at + 1, at + std::min(step, end - at), is_lower);
+}
+
 MemtableOrder::Items MemtableOrder::merge(std::span<const Item> older,
                                           std::span<const Item> newer) const {
   Items merged(older.size() + newer.size());
@@ -384,9 +401,7 @@ MemtableOrder::Items MemtableOrder::merge(std::span<const Item> older,
       continue;
     }
     streak = 0;
-    take(&a, std::partition_point(a + 1, a_end, [&](const Item& item) {
-      return compare_keys(memtable_, item, *b) < 0;
-    }));
+    take(&a, pass_lower_keys(a, a_end, *b));
   }
   take(&a, a_end);
   take(&b, b_end);

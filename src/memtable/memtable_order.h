@@ -163,6 +163,8 @@ class MemtableOrder {
   void sort_equal_heads(Items::iterator first, Items::iterator last) const;
   // Whether all keys of `older` come before those of `newer`, as where keys are added in order.
   bool is_behind(std::span<const Item> older, std::span<const Item> newer) const;
+  // The first item after `at`, which has the head of `bound` and a lower key, that is not lower.
+  const Item* pass_lower_keys(const Item* at, const Item* end, const Item& bound) const;
   // `newer` holds records added after all of `older`'s.
   Items merge(std::span<const Item> older, std::span<const Item> newer) const;
   // How many searches pay for merging the run in this place with the next one; 0 if that is due
@@ -180,7 +182,8 @@ class MemtableOrder {
   std::atomic<std::size_t> sorted_up_to_{8};  // offset in the arena; changes under mutex_
   std::atomic<uint64_t> searches_{0};         // that no merge was made for yet
   std::atomic<uint64_t> searches_to_merge_{UINT64_MAX};  // the least that a merge takes
-  std::mutex merging_mutex_;                             // taken before mutex_
+  std::size_t items_without_stems_ = 0;  // of the last merged run that needed none; under mutex_
+  std::mutex merging_mutex_;             // taken before mutex_
   std::shared_ptr<const SortedRuns> current_ = std::make_shared<const SortedRuns>();
   std::atomic<const SortedRuns*> newest_{nullptr};  // current_, once it has been shown
 };
