@@ -23,6 +23,17 @@ MemtableIterator::MemtableIterator(std::shared_ptr<const Memtable> memtable,
                                    std::shared_ptr<const SortedRuns> runs,
                                    SequenceNumber oldest_reader)
     : memtable_(std::move(memtable)), runs_(std::move(runs)), oldest_reader_(oldest_reader) {
+  reset_positions();
+}
+
+void MemtableIterator::renew(SequenceNumber visible) {
+  oldest_reader_ = visible;
+  memtable_->sort(&runs_);
+  reset_positions();
+}
+
+void MemtableIterator::reset_positions() {
+  positions_.clear();
   for (const auto& run : runs_->runs) {
     const SortedRuns::Item* const begin = run->items().data();
     positions_.push_back({begin, begin + run->items().size(), begin});
@@ -127,6 +138,9 @@ void MemtableIterator::previous_key() {
   for (Position& position : positions_) {
     if (position.at != position.begin && is_current(position.at[-1])) {
       --position.at;
+      if (position.at - position.begin >= kPrefetchDistance) {
+        memtable_->prefetch_record(position.at[-kPrefetchDistance].record);
+      }
     }
   }
 }

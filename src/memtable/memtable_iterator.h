@@ -12,7 +12,7 @@ namespace ashlar {
 // Of each key the newest version and the older ones, down to the one that a reader at
 // `oldest_reader` sees: nobody who reads there or later sees what is older still.
 //
-// Sees the records that were complete when it was made.
+// Sees the records that were complete when it was made, or last renewed.
 class MemtableIterator final : public EntryIterator {
  public:
   MemtableIterator(std::shared_ptr<const Memtable> memtable, std::shared_ptr<const SortedRuns> runs,
@@ -25,6 +25,7 @@ class MemtableIterator final : public EntryIterator {
   void seek(std::string_view key, SequenceNumber sequence) override;
   void next() override;
   void previous() override;
+  void renew(SequenceNumber visible) override;
   const Status& status() const override { return status_; }
 
  private:
@@ -35,6 +36,7 @@ class MemtableIterator final : public EntryIterator {
     const SortedRuns::Item* end;
     const SortedRuns::Item* at;
   };
+  void reset_positions();
   // To the newest version of the next key, and of the one before.
   void next_key();
   void previous_key();
@@ -47,8 +49,8 @@ class MemtableIterator final : public EntryIterator {
   void read_entry() { memtable_->read_entry_at(versions_.back(), &entry_); }
 
   const std::shared_ptr<const Memtable> memtable_;
-  const std::shared_ptr<const SortedRuns> runs_;
-  const SequenceNumber oldest_reader_;
+  std::shared_ptr<const SortedRuns> runs_;
+  SequenceNumber oldest_reader_;
   std::vector<Position> positions_;  // older runs first
   bool forward_ = true;
   SortedRuns::Item key_{};              // the current one

@@ -26,7 +26,8 @@ EntryIterators iterators_of(const ReadView& view, SequenceNumber visible, bool r
 RangeSources::RangeSources(std::shared_ptr<const ReadView> view, SequenceNumber visible,
                            bool reverse, bool reusable)
     : view_(std::move(view)),
-      reusable_(reusable && !reverse),
+      is_reverse_(reverse),
+      reusable_(reusable),
       lacks_active_(view_->active->entry_count() == 0),
       active_ascends_(view_->active->ascends()),
       values_(*view_->version),
@@ -44,10 +45,9 @@ bool RangeSources::renew(SequenceNumber visible) {
 
 std::unique_ptr<RangeSources> SourcePool::take(const ReadView& view, SequenceNumber visible,
                                                bool reverse) {
-  if (!reverse) {
-    auto left = this_threads().exchange(nullptr);
-    if (left != nullptr && &left->view() == &view && left->renew(visible)) return left;
-  }
+  auto left = this_threads(reverse).exchange(nullptr);
+  if (left != nullptr && &left->view() == &view && left->renew(visible)) return left;
+  left.reset();
   return std::make_unique<RangeSources>(view.shared_from_this(), visible, reverse,
                                         enabled_.load(std::memory_order_relaxed));
 }
@@ -60,7 +60,7 @@ void SourcePool::put(std::unique_ptr<RangeSources> sources) noexcept {
   if (!sources->reusable() || !enabled_.load(std::memory_order_relaxed)) return;
   const ReadView* const view = &sources->view();
   if (view != current_.load(std::memory_order_relaxed)) return;
-  Slot& slot = this_threads();
+  Slot& slot = this_threads(sources->is_reverse());
   slot.exchange(std::move(sources));
   // [POOL-1] Whoever makes another view the current one looks into the slots afterwards: he finds
   // this, or whoever has put it there finds his view.

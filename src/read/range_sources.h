@@ -27,14 +27,16 @@ class RangeSources final : public Recycled<RangeSources> {
   MergingIterator& entries() { return entries_; }
   SettledWalk& walk() { return walk_; }
 
+  bool is_reverse() const { return is_reverse_; }
   bool reusable() const { return reusable_ && entries_.status().ok() && walk_.status().ok(); }
   void give_up() { reusable_ = false; }
-  // For another range, forward as the last one. False if the active memtable can't be shown
+  // For another range, in the same direction. False if the active memtable can't be shown
   // any more as it was: then they are of no more use.
   bool renew(SequenceNumber visible);
 
  private:
   const std::shared_ptr<const ReadView> view_;
+  const bool is_reverse_;
   bool reusable_;
   const bool lacks_active_;    // as it was empty
   const bool active_ascends_;  // and is shown as what does
@@ -74,11 +76,13 @@ class SourcePool {
     }
     std::atomic<RangeSources*> sources{nullptr};
   };
-  Slot& this_threads() { return slots_[ShardedCounter::this_thread_shard()]; }
+  Slot& this_threads(bool reverse) {
+    return slots_[2 * ShardedCounter::this_thread_shard() + (reverse ? 1 : 0)];
+  }
 
   const std::atomic<const ReadView*>& current_;
   std::atomic<bool> enabled_{false};
-  std::array<Slot, ShardedCounter::kShards> slots_;
+  std::array<Slot, 2 * ShardedCounter::kShards> slots_;
 };
 
 }  // namespace ashlar

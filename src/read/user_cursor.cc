@@ -17,6 +17,9 @@ constexpr int kStepsBeforeSeek = 8;
 // The same backward, where it takes two seeks.
 constexpr int kStepsBeforeSeekBackward = 32;
 
+// Scans of collections mostly run beside their writers, which soon undo the gain of a compaction.
+constexpr uint64_t kCollectionSwitchDiscount = 16;
+
 // Turns *entry, the head of a chunked string, into its value in *buffer, unless that is null.
 [[gnu::noinline]] Status show_whole_string(const ReadView& view, SequenceNumber visible,
                                            Entry* entry, uint64_t* expiry, std::string* buffer) {
@@ -74,7 +77,8 @@ UserCursor::~UserCursor() {
   const std::size_t runs = view_.version->runs.size();
   if (current_ != nullptr) entries_.skip_within_stretch(current_);
   if (walks_) end_walk();
-  const uint64_t switches = entries_.switches() + walk_switches_;
+  uint64_t switches = entries_.switches() + walk_switches_;
+  if (switches > 0 && is_server_key(far_bound_)) switches /= kCollectionSwitchDiscount;
   if (listener_ && (dead_ > 0 || runs > 1 || switches > 0)) {
     listener_({dead_, passed_, limit_ - left_, runs, switches});
   }

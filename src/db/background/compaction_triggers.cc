@@ -25,6 +25,8 @@ constexpr uint64_t kShareWorthTidying = 10;
 // What they cost a range, in RangeCosts' unit; so many are enough to pay for order.
 constexpr uint64_t kSwitchesPerDeadEntry =
     RangeCosts::kSwitchesBeforeOrder / kDeadEntriesBeforeTidying;
+// Short scans over many tombstones add up, but are weighed against the bytes of a compaction.
+constexpr uint64_t kDeadEntriesPerSwitch = 32;
 // Ranges pay about a microsecond for each run that they have to look into; runs that cost them this
 // many times that, after the first, are distributed early.
 constexpr uint64_t kRunsScannedBeforeDistribution = 10'000;
@@ -152,7 +154,9 @@ void CompactionTriggers::note_scan(const UserCursor::Report& report) {
                        scheduler_.is_tidying() || scheduler_.tidying_awaits_flush();
   const uint64_t dead = report.dead + report.passed;
   const bool mostly_dead = dead >= kDeadEntriesBeforeTidying && dead >= 4 * report.shown;
-  const uint64_t cost = report.switches + (mostly_dead ? kSwitchesPerDeadEntry * dead : 0);
+  const uint64_t cost = report.switches + (mostly_dead ? kSwitchesPerDeadEntry * dead
+                                                       : (dead - std::min(dead, report.shown)) /
+                                                             kDeadEntriesPerSwitch);
   if (cost > 0 && !awaited &&
       range_costs_.add(cost, counters_.flush_bytes.load(std::memory_order_relaxed),
                        counters_.merge_bytes_written.load(std::memory_order_relaxed),
