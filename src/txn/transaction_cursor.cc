@@ -43,14 +43,24 @@ bool TransactionCursor::is_before(std::string_view a, std::string_view b) const 
 }
 
 // The transaction's next own write within the bounds.
-const WriteSet::Write* TransactionCursor::next_write() const {
+const WriteSet::Write* TransactionCursor::next_write() {
   if (writes_.empty()) return nullptr;
-  if (bounds_.reverse) {
+  if (upcoming_changes_ == writes_.changes() && own_ == nullptr && last_is_passed_)
+    return upcoming_;
+  const bool may_have_one = bounds_.reverse
+                                ? writes_.may_have_points(bounds_.from, false, last_)
+                                : writes_.may_have_points(last_, last_is_passed_, bounds_.to);
+  if (!may_have_one) {
+    upcoming_ = nullptr;
+  } else if (bounds_.reverse) {
     const auto* write = writes_.previous_point(last_);
-    return write != nullptr && write->key >= bounds_.from ? write : nullptr;
+    upcoming_ = write != nullptr && write->key >= bounds_.from ? write : nullptr;
+  } else {
+    const auto* write = writes_.next_point(last_, last_is_passed_);
+    upcoming_ = write != nullptr && before_end(write->key, bounds_.to) ? write : nullptr;
   }
-  const auto* write = writes_.next_point(last_, last_is_passed_);
-  return write != nullptr && before_end(write->key, bounds_.to) ? write : nullptr;
+  upcoming_changes_ = writes_.changes();
+  return upcoming_;
 }
 
 inline bool TransactionCursor::step() {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "ashlar/range.h"
+#include "base/recycled.h"
 #include "read/user_cursor.h"
 #include "txn/first_expiry.h"
 #include "txn/read_set.h"
@@ -18,7 +19,7 @@ namespace ashlar {
 //
 // Ownership: write set, read range and first expiry are the transaction's and must outlive the
 // cursor. Threads:   one at a time.
-class TransactionCursor : public Cursor {
+class TransactionCursor final : public Cursor, public Recycled<TransactionCursor> {
  public:
   // Reads the snapshot, within bounds in stored keys; null if that is not held any more.
   using OpenBase = std::function<std::unique_ptr<UserCursor>(const CursorBoundsView& bounds)>;
@@ -54,7 +55,7 @@ class TransactionCursor : public Cursor {
   // rest of the range.
   bool pass_empty();
   bool go_on_from(std::string_view place);
-  const WriteSet::Write* next_write() const;
+  const WriteSet::Write* next_write();
   bool is_before(std::string_view a, std::string_view b) const;
   void note_passed();
   void note_end();
@@ -71,6 +72,9 @@ class TransactionCursor : public Cursor {
   bool last_is_passed_ = false;  // forward: what comes next lies behind it
   bool base_is_passed_ = false;  // it stands on last_
   const WriteSet::Write* own_ = nullptr;  // what was written at last_, until the next write
+  // The result of next_write(), which holds until it is passed or the write set changes.
+  const WriteSet::Write* upcoming_ = nullptr;
+  uint64_t upcoming_changes_ = UINT64_MAX;
   uint64_t hidden_ = 0;
   std::string hidden_since_;  // the first of them at which it was asked what is empty
   // How many of them it takes to ask: the first one may be that of a queue, of which much is gone.

@@ -308,6 +308,8 @@ std::unique_ptr<Cursor> TransactionState::new_cursor(CursorBounds bounds) {
 }
 
 uint64_t TransactionState::expiry_at(const Cursor& cursor) {
+  if (const auto* const base = dynamic_cast<const UserCursor*>(&cursor))
+    return base->expires_at_ms();
   return dynamic_cast<const TransactionCursor&>(cursor).expiry();
 }
 
@@ -323,6 +325,8 @@ std::unique_ptr<UserCursor> TransactionState::open_whole_base(const CursorBounds
 std::unique_ptr<Cursor> TransactionState::new_stored_cursor(std::unique_ptr<UserCursor> base,
                                                             CursorBounds bounds) {
   if (base == nullptr) return std::make_unique<FailedCursor>(young());
+  // Nothing has to be merged in, recorded or kept alive.
+  if (options_.read_only && bounds.limit == UINT64_MAX && weak_from_this().expired()) return base;
   auto open_rest = [this, kept = keep()](const CursorBoundsView& rest) {
     return is_open() ? open_base(rest) : nullptr;
   };

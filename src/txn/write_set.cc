@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/key_prefix.h"
 #include "base/key_space.h"
 #include "base/range_tombstones.h"
 #include "base/try.h"
@@ -125,14 +126,60 @@ const WriteSet::Write* WriteSet::last_about(std::string_view key) const {
   return nullptr;
 }
 
+std::size_t WriteSet::slot_of(std::string_view key) const {
+  const std::size_t mask = slots_.size() - 1;
+  std::size_t slot = hash_key(key) & mask;
+  while (slots_[slot] != kNone && !same_key(journal_[slots_[slot]].key, key))
+    slot = (slot + 1) & mask;
+  return slot;
+}
+
+void WriteSet::hash_rest() const {
+  constexpr std::size_t kMinimumSlots = 512;
+  if (slots_.size() < 2 * journal_.size()) {
+    std::vector<std::size_t> larger(std::max(kMinimumSlots, std::bit_ceil(2 * journal_.size())),
+                                    kNone);
+    displaced_.reserve(larger.size() / 2);
+    displaced_.clear();
+    slots_.swap(larger);
+  }
+  for (std::size_t at = displaced_.size(); at < journal_.size(); ++at) {
+    displaced_.push_back(std::exchange(slots_[slot_of(journal_[at].key)], at));
+  }
+}
+
 const WriteSet::Write* WriteSet::find(std::string_view key) const {
   if (are_few()) {
     const Write* const last = last_about(key);
     return last == nullptr || last->kind == EntryKind::kDeleteRange ? nullptr : last;
   }
+  if (!has_ranges_) {
+    hash_rest();
+    const std::size_t at = slots_[slot_of(key)];
+    return at == kNone ? nullptr : &journal_[at];
+  }
   put_in_order();
   const auto found = points_.find(key);
   return found == points_.end() ? nullptr : &journal_[found->second];
+}
+
+bool WriteSet::may_have_points(std::string_view from, bool after, std::string_view to) const {
+  constexpr std::size_t kZones = 61;
+  constexpr std::size_t kZoneBytes = 11;  // what the records of one collection begin with
+  if (are_few() || common_prefix_bytes(from, to, kZoneBytes) < kZoneBytes) return true;
+  zones_.resize(kZones);
+  const auto zone_of = [&](std::string_view key) -> auto& {
+    return zones_[hash_key(key.substr(0, kZoneBytes)) % kZones];
+  };
+  for (; zoned_ < journal_.size(); ++zoned_) {
+    const std::string_view key = journal_[zoned_].key;
+    if (key.size() < kZoneBytes) continue;
+    auto& [lowest, highest] = zone_of(key);
+    if (lowest.empty() || key < lowest) lowest = key;
+    highest = std::max(highest, key);
+  }
+  const auto& [lowest, highest] = zone_of(from);
+  return (after ? from < highest : from <= highest) && lowest < to;
 }
 
 const WriteSet::Write* WriteSet::next_point(std::string_view key, bool after) const {
@@ -207,9 +254,14 @@ bool WriteSet::rollback_to(std::string_view name) {
 }
 
 void WriteSet::truncate(std::size_t size) {
+  zoned_ = std::min(zoned_, size);
   while (journal_.size() > size) {
     if (!empty_.empty()) forget_empty(journal_.back());
     if (replaced_.size() == journal_.size()) take_back_last();
+    if (displaced_.size() == journal_.size()) {
+      slots_[slot_of(journal_.back().key)] = displaced_.back();
+      displaced_.pop_back();
+    }
     journal_.pop_back();
     ++undone_;
   }
@@ -217,21 +269,15 @@ void WriteSet::truncate(std::size_t size) {
 
 std::vector<bool> WriteSet::deciding() const {
   std::vector<bool> decides(journal_.size());
-  if (has_ranges_ || ordered() > journal_.size() / 2) {
+  if (has_ranges_) {
     put_in_order();
     for (const auto& [key, at] : points_) decides[at] = true;
     return decides;
   }
-  // Nobody needed an order so far, and to make one takes several times as long as the commit.
-  // An open-addressing table of places in the journal allocates once, not for each key.
-  std::vector<std::size_t> written(std::bit_ceil(2 * journal_.size()), kNone);
-  const std::size_t mask = written.size() - 1;
-  for (std::size_t at = journal_.size(); at-- > 0;) {
-    const std::string_view key = journal_[at].key;
-    std::size_t slot = hash_key(key) & mask;
-    while (written[slot] != kNone && journal_[written[slot]].key != key) slot = (slot + 1) & mask;
-    decides[at] = written[slot] == kNone;
-    if (decides[at]) written[slot] = at;
+  hash_rest();
+  decides.flip();
+  for (const std::size_t at : displaced_) {
+    if (at != kNone) decides[at] = false;
   }
   return decides;
 }

@@ -18,7 +18,8 @@
 namespace ashlar {
 
 // A journal of writes in order, and what it comes to for each key: of a few writes found by looking
-// through the journal, of more by an order of their keys, made when it is first needed.
+// through the journal, of more by a hash table. That table and the order of the keys, which
+// scans and range deletions need, are each made when first needed.
 //
 // Threads: one at a time.
 class WriteSet {
@@ -60,6 +61,9 @@ class WriteSet {
   // behind, if `after`), and the last one before `key` (empty: of all).
   const Write* next_point(std::string_view key, bool after) const;
   const Write* previous_point(std::string_view key) const;
+  // False if no point lies in [from, to), or with `after` in (from, to), as far as that is known
+  // without putting them in order.
+  bool may_have_points(std::string_view from, bool after, std::string_view to) const;
   // Whether a range deletion covers the key, points aside.
   bool deletes(std::string_view key) const;
   // A key in [from, to) that is set or deleted, if there is one. An empty `to` means no end.
@@ -106,6 +110,10 @@ class WriteSet {
   const Write* last_about(std::string_view key) const;
   // Of many writes, those that decide about their keys, by their places in the journal.
   std::vector<bool> deciding() const;
+  // The slot of the hash table that has the key's last write, or the free one where it belongs.
+  std::size_t slot_of(std::string_view key) const;
+  // Brings the hash table up to the journal, which has no range deletions.
+  void hash_rest() const;
   // Brings the order up to the journal.
   void put_in_order() const {
     if (replaced_.size() < journal_.size()) put_rest_in_order();
@@ -125,6 +133,13 @@ class WriteSet {
   std::size_t held_bytes_ = 0;
   uint64_t undone_ = 0;      // writes that the journal has had
   bool has_ranges_ = false;  // or had, before they were undone
+  // Open addressing; places in the journal, or kNone. Writes leave it in reverse order only, so a
+  // slot can simply get back what it held before.
+  mutable std::vector<std::size_t> slots_;
+  mutable std::vector<std::size_t> displaced_;  // by each write that the table has
+  // The lowest and highest keys ever written, by a hash of their first bytes.
+  mutable std::vector<std::pair<std::string_view, std::string_view>> zones_;
+  mutable std::size_t zoned_ = 0;  // the writes that they cover
   // Of each write that the order has, the one whose place it took in points_; or kNone.
   mutable std::vector<std::size_t> replaced_;
   // The last write of a key since its deletion, by its place in the journal.

@@ -144,6 +144,7 @@ TEST(WriteSet, RollingBackLeavesTheRestInOrder) {
   writes.set("a7", "2", 0);
   writes.set("b", "2", 0);
   EXPECT_EQ(value_of(writes, "a7"), "2");
+  EXPECT_EQ(writes.next_point("a7", false)->value, "2");
   EXPECT_TRUE(writes.rollback_to("here"));
   EXPECT_EQ(writes.ordered(), 100u);
   EXPECT_EQ(value_of(writes, "a7"), "1");
@@ -202,6 +203,28 @@ TEST(WriteSet, AgreesWithAMap) {
       }
     }
   }
+}
+
+TEST(WriteSet, HashTableAndZonesAgreeWithTheOrder) {
+  SimRandom random(3);
+  WriteSet writes;
+  const auto key_in = [&](const std::string& zone) {
+    return zone + std::to_string(random.below(30));
+  };
+  int spared = 0;
+  for (int step = 0; step < 5000; ++step) {
+    const std::string zone = "collection" + std::string(1, static_cast<char>(random.below(100)));
+    writes.set(key_in(zone), "", 0);
+    if (random.below(50) == 0) writes.truncate(writes.size() - random.below(writes.size()) % 40);
+    const std::string from = key_in(zone);
+    const std::string to = key_in(zone);
+    const WriteSet::Write* const next = writes.next_point(from, false);
+    ASSERT_EQ(writes.find(from), next != nullptr && next->key == from ? next : nullptr);
+    if (writes.may_have_points(from, false, to)) continue;
+    ASSERT_TRUE(next == nullptr || next->key >= to);
+    ++spared;
+  }
+  EXPECT_GT(spared, 0);
 }
 
 // Against a list of all keys, on which each operation is done one by one.
