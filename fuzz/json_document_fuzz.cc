@@ -80,6 +80,21 @@ void check_routes(std::string_view text) {
   }
 }
 
+// A member that is located has the text of the value that parsing finds.
+void check_located(std::string_view text) {
+  const SingularPath path = *SingularPath::parse("$.b.c");
+  WantedParts wanted;
+  wanted.add(path);
+  const auto parsed = parse_json(text);
+  const auto located = locate_member(text, wanted.root());
+  ASHLAR_CHECK(located.ok() == parsed.ok());
+  if (!parsed.ok()) return;
+  ASHLAR_CHECK(located->has_blanks == (to_json(*parsed, KeptSpelling::kAll) != text));
+  const JsonValue* const value = path.find(*parsed);
+  ASHLAR_CHECK((value == nullptr) == located->value.empty());
+  if (value != nullptr) ASHLAR_CHECK(to_json(*parse_json(located->value)) == to_json(*value));
+}
+
 void check_scalars(std::string_view text) {
   WantedScalars wanted;
   std::vector<SingularPath> paths;

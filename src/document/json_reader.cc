@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <bit>
 #include <cstdint>
-#include <cstring>
 #include <span>
 #include <string>
 #include <utility>
@@ -19,8 +18,9 @@
 namespace ashlar {
 namespace {
 
-// Objects with more members look for equal names by sorting.
+// Objects with more members look for equal names in a hash table, and the largest by sorting.
 constexpr std::size_t kMaximumComparedNames = 12;
+constexpr std::size_t kMaximumHashedNames = 8192;
 // Counting values is much faster than building them. After this many, a text that may have too many
 // is counted first, so that it is refused quickly.
 constexpr std::size_t kValuesBeforeCounting = std::size_t{1} << 16;
@@ -45,6 +45,8 @@ class JsonReader {
     }
     return error_;
   }
+  // After read(nullptr).
+  const LocatedMember& located() const { return located_; }
 
  private:
   using Node = WantedParts::Node;
@@ -81,7 +83,7 @@ class JsonReader {
     return byte == ' ' || byte == '\n' || byte == '\t' || byte == '\r';
   }
   void skip_blanks() {
-    while (is_blank(peek())) ++at_;
+    for (; peek() <= ' ' && is_blank(peek()); ++at_) located_.has_blanks = true;
   }
   bool skip_digits() {
     const std::size_t start = at_;
@@ -137,7 +139,8 @@ class JsonReader {
   bool read_array(const Node* wanted, int depth, JsonValue* out) {
     if (depth > kMaximumJsonDepth) return fail_by_depth();
     // Names find something only in the elements that are objects.
-    if (wanted != nullptr && (reading_.keeps_rest || wanted->has_index)) wanted = nullptr;
+    if (wanted != nullptr && (out == nullptr || reading_.keeps_rest || wanted->has_index))
+      wanted = nullptr;
     JsonValue::Array elements;
     ++at_;
     skip_blanks();
@@ -192,6 +195,12 @@ class JsonReader {
 
     const Node* const part = wanted != nullptr ? wanted->find(name) : nullptr;
     const bool is_wanted = wanted == nullptr || part != nullptr;
+    const std::size_t start = at_;
+    if (object == nullptr && part != nullptr) {
+      if (!read_value(part, depth, nullptr)) return false;
+      if (part->whole) located_.value = text_.substr(start, at_ - start);
+      return true;
+    }
     if (object == nullptr || (!is_wanted && !reading_.keeps_rest)) {
       return read_value(nullptr, depth, nullptr);
     }
@@ -199,15 +208,32 @@ class JsonReader {
     if (token.needs_spelling()) object->spellings.emplace(name, token.text);
     JsonValue* const value = &object->members.emplace_back(std::string(name), JsonValue()).value;
     if (is_wanted) return read_value(part, depth, value);
-    const std::size_t start = at_;
     if (!count_value() || !read_value(nullptr, depth, nullptr)) return false;
     *value = JsonValue::unparsed(text_.substr(start, at_ - start));
+    return true;
+  }
+
+  // False also if finding out would take long.
+  static bool have_distinct_hashes(std::span<const Name> names) {
+    if (names.size() > kMaximumHashedNames) return false;
+    std::vector<uint16_t> slots(std::bit_ceil(8 * names.size()));  // positions, from 1
+    const std::size_t mask = slots.size() - 1;
+    std::size_t collisions = 0;
+    uint16_t position = 0;
+    for (const Name& name : names) {
+      std::size_t slot = name.hash & mask;
+      for (; slots[slot] != 0; slot = (slot + 1) & mask) {
+        if (names[slots[slot] - 1U].hash == name.hash || ++collisions > names.size()) return false;
+      }
+      slots[slot] = ++position;
+    }
     return true;
   }
 
   // Refuses the second of two members with one name.
   bool check_names(std::span<Name> names) {
     const bool is_sorted = names.size() > kMaximumComparedNames;
+    if (is_sorted && have_distinct_hashes(names)) return true;
     if (is_sorted) std::sort(names.begin(), names.end());
     for (std::size_t later = 1; later < names.size(); ++later) {
       for (std::size_t earlier = later; earlier-- > 0;) {
@@ -260,14 +286,10 @@ class JsonReader {
   }
 
   void skip_plain_characters() {
-    for (uint64_t word = 0; text_.size() - at_ >= sizeof word; at_ += sizeof word) {
-      std::memcpy(&word, text_.data() + at_, sizeof word);
-      if (const uint64_t special = json_walker_internal::special_bytes(word); special != 0) {
-        at_ += static_cast<std::size_t>(std::countr_zero(special)) / 8;
-        return;
-      }
-    }
-    while (!json_walker_internal::is_special(peek())) ++at_;
+    uint64_t unused = 0;
+    const char* const begin = text_.data();
+    at_ = static_cast<std::size_t>(
+        json_walker_internal::end_of_plain(begin + at_, begin + text_.size(), &unused) - begin);
   }
 
   bool read_scalar(JsonValue* out) {
@@ -307,6 +329,7 @@ class JsonReader {
   std::size_t values_ = 0;
   bool only_counts_ = false;  // values are counted and not kept
   std::vector<Name> names_;   // of the members read so far of all open objects
+  LocatedMember located_;
   Status error_;
 };
 
@@ -320,6 +343,12 @@ Result<JsonValue> read_json(std::string_view text, const JsonReading& reading) {
 
 Status check_json_document(std::string_view text) {
   return JsonReader(text, {}).read(nullptr);
+}
+
+Result<LocatedMember> locate_member(std::string_view text, const WantedParts::Node& wanted) {
+  JsonReader reader(text, {.wanted = &wanted});
+  ASHLAR_TRY(reader.read(nullptr));
+  return reader.located();
 }
 
 }  // namespace ashlar

@@ -26,4 +26,11 @@ Result<JsonValue> read_json(std::string_view text, const JsonReading& reading);
 // The kInvalidArgument that parse_json() would give, if any. Builds no values.
 Status check_json_document(std::string_view text);
 
+struct LocatedMember {
+  std::string_view value;   // a part of the text; empty if there is no such member
+  bool has_blanks = false;  // anywhere between the tokens of the text
+};
+// As check_json_document(), and finds the value at the one path of `wanted`, through objects only.
+Result<LocatedMember> locate_member(std::string_view text, const WantedParts::Node& wanted);
+
 }  // namespace ashlar

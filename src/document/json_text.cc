@@ -5,10 +5,12 @@
 #include <cstring>
 #include <iterator>
 #include <optional>
+#include <utility>
 
 #include "base/check.h"
 #include "document/json_reader.h"
 #include "document/json_string.h"
+#include "document/json_walker.h"
 #include "document/utf8.h"
 
 namespace ashlar {
@@ -54,6 +56,15 @@ void append_object(const JsonValue& object, KeptSpelling kept, std::string* out)
   out->push_back('}');
 }
 
+// Of the string that begins at `quote` in valid JSON.
+std::size_t closing_quote(std::string_view text, std::size_t quote) {
+  uint64_t unused = 0;
+  for (const char* at = &text[quote + 1];; at += 2) {
+    at = json_walker_internal::end_of_plain(at, text.data() + text.size(), &unused);
+    if (*at == '"') return static_cast<std::size_t>(at - text.data());
+  }
+}
+
 // Copies valid JSON without its white space.
 void append_unparsed(std::string_view text, KeptSpelling kept, std::string* out) {
   // With some space for what follows, so that a large text is not copied again at once.
@@ -65,8 +76,7 @@ void append_unparsed(std::string_view text, KeptSpelling kept, std::string* out)
       out->append(text.substr(copied, at - copied));
       copied = at + 1;
     } else if (text[at] == '"') {
-      const std::size_t quote = at++;
-      while (text[at] != '"') at += text[at] == '\\' ? 2U : 1U;
+      const std::size_t quote = std::exchange(at, closing_quote(text, at));
       const std::string_view content = text.substr(quote + 1, at - quote - 1);
       if (kept == KeptSpelling::kAll || !has_optional_escape(content)) continue;
       out->append(text.substr(copied, quote - copied));

@@ -42,6 +42,34 @@ constexpr bool is_digit(char byte) {
   return byte >= '0' && byte <= '9';
 }
 
+// The first special byte from `at` on, or `end`. *seen gets a high bit if a byte before it has one,
+// and may get one for a byte after it.
+[[gnu::always_inline]] inline const char* end_of_plain(const char* at, const char* end,
+                                                       uint64_t* seen) {
+#if defined(__SSE2__)
+  for (; end - at >= static_cast<std::ptrdiff_t>(sizeof(__m128i)); at += sizeof(__m128i)) {
+    __m128i bytes;
+    std::memcpy(&bytes, at, sizeof bytes);
+    const __m128i control = _mm_cmpeq_epi8(_mm_min_epu8(bytes, _mm_set1_epi8(0x1f)), bytes);
+    const __m128i quoting = _mm_or_si128(_mm_cmpeq_epi8(bytes, _mm_set1_epi8('"')),
+                                         _mm_cmpeq_epi8(bytes, _mm_set1_epi8('\\')));
+    *seen |= _mm_movemask_epi8(bytes) != 0 ? kHighBits : 0;
+    const auto special = static_cast<unsigned>(_mm_movemask_epi8(_mm_or_si128(control, quoting)));
+    if (special != 0) return at + std::countr_zero(special);
+  }
+#endif
+  for (; end - at >= static_cast<std::ptrdiff_t>(sizeof(uint64_t)); at += sizeof(uint64_t)) {
+    uint64_t word = 0;
+    std::memcpy(&word, at, sizeof word);
+    *seen |= word;
+    if (const uint64_t special = special_bytes(word); special != 0) {
+      return at + std::countr_zero(special) / 8;
+    }
+  }
+  for (; at != end && !is_special(*at); ++at) *seen |= static_cast<unsigned char>(*at);
+  return at;
+}
+
 }  // namespace ashlar::json_walker_internal
 
 namespace ashlar {
@@ -236,33 +264,7 @@ class JsonWalker {
   }
 
   // Goes to the next byte that is no plain character.
-  void pass_plain() {
-    using namespace json_walker_internal;
-#if defined(__SSE2__)
-    while (end_ - at_ >= static_cast<std::ptrdiff_t>(sizeof(__m128i))) {
-      __m128i bytes;
-      std::memcpy(&bytes, at_, sizeof bytes);
-      const __m128i control = _mm_cmpeq_epi8(_mm_min_epu8(bytes, _mm_set1_epi8(0x1f)), bytes);
-      const __m128i quoting = _mm_or_si128(_mm_cmpeq_epi8(bytes, _mm_set1_epi8('"')),
-                                           _mm_cmpeq_epi8(bytes, _mm_set1_epi8('\\')));
-      seen_ |= _mm_movemask_epi8(bytes) != 0 ? kHighBits : 0;
-      const auto special = static_cast<unsigned>(_mm_movemask_epi8(_mm_or_si128(control, quoting)));
-      at_ += std::countr_zero(special | 1U << sizeof bytes);
-      if (special != 0) return;
-    }
-#endif
-    while (end_ - at_ >= static_cast<std::ptrdiff_t>(sizeof(uint64_t))) {
-      uint64_t word = 0;
-      std::memcpy(&word, at_, sizeof word);
-      seen_ |= word;
-      if (const uint64_t special = special_bytes(word); special != 0) {
-        at_ += std::countr_zero(special) / 8;
-        return;
-      }
-      at_ += sizeof word;
-    }
-    for (; at_ != end_ && !is_special(*at_); ++at_) seen_ |= static_cast<unsigned char>(*at_);
-  }
+  void pass_plain() { at_ = json_walker_internal::end_of_plain(at_, end_, &seen_); }
 
   void pass_digits() {
     while (at_ != end_ && json_walker_internal::is_digit(*at_)) ++at_;
