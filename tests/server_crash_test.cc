@@ -267,6 +267,60 @@ TEST_F(PowerCuts, LeaveAllThatAnyClientSawAndWholeTransactions) {
   }
 }
 
+// Each round renews a string, edits a document in place, and replaces the members of a set, which
+// moves to a new id in every few rounds.
+TEST(ChurnPowerCuts, LeaveOneWholeRound) {
+  const std::string pad(20'000, 'x');
+  const auto document = [&](uint64_t round) {
+    return R"({"n":)" + std::to_string(1000 + round) + R"(,"pad":")" + pad + "\"}";
+  };
+  const auto with_members = [](Words command, uint64_t round) {
+    for (uint64_t i = 0; i < 50; ++i)
+      command.push_back("the member " + std::to_string(50 * round + i));
+    return command;
+  };
+  constexpr uint64_t kDeadline = 9'000'000'000;
+  SimEnv sim(test_seed());
+  std::vector<std::size_t> acknowledged;  // the disk's operations after each round
+  {
+    const Repeater background([&] {
+      std::this_thread::sleep_for(1ms);
+      sim.run_background(1);
+    });
+    const RunningServer server(&sim);
+    ServerClient client(server.port());
+    client.pipeline({{"SET", "session", pad, "EXAT", std::to_string(kDeadline)},
+                     {"SET", "document", document(0)},
+                     with_members({"SADD", "room"}, 0)});
+    acknowledged.push_back(sim.operation_count());
+    for (uint64_t round = 1; round <= 12; ++round) {
+      client.pipeline(
+          atomically(Style::kMulti, {{"EXPIREAT", "session", std::to_string(kDeadline + round)},
+                                     {"JSON.NUMINCRBY", "document", "$.n", "1"},
+                                     with_members({"SADD", "room"}, round),
+                                     with_members({"SREM", "room"}, round - 1)}));
+      acknowledged.push_back(sim.operation_count());
+    }
+  }
+  SimRandom random(test_seed());
+  SimCrash crash = sim.crash_points();
+  for (std::size_t cut = acknowledged.front(); cut <= acknowledged.back(); ++cut) {
+    crash.advance_to(cut);
+    const auto after = sim.restart(crash.image(crash.random_fates(&random)), cut);
+    const RunningServer server(after.get());
+    ServerClient client(server.port());
+    const uint64_t round = client.call({"EXPIRETIME", "session"}).number() - kDeadline;
+    ASSERT_TRUE(round == acknowledged.size() - 1 || acknowledged.at(round + 1) > cut) << cut;
+    EXPECT_TRUE(client.call({"GET", "session"}).text == pad) << cut;
+    EXPECT_TRUE(client.call({"GET", "document"}).text == document(round)) << cut;
+    EXPECT_EQ(client.call({"SMEMBERS", "room"}).elements.size(), 50U) << cut;
+    for (const ServerReply& has :
+         client.call(with_members({"SMISMEMBER", "room"}, round)).elements) {
+      ASSERT_EQ(has.number(), 1U) << cut;
+    }
+  }
+}
+
 // A replica with data of its own takes a copy, and then commits that count up. Returns, for each
 // count, how many operations its disk had done when it had acknowledged the count as durable.
 std::vector<std::size_t> replicate_counts(SimEnv* sim) {

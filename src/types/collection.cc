@@ -7,13 +7,17 @@
 // random seek finds a random member and a hash is a scan's cursor.
 #include "types/collection.h"
 
+#include <array>
 #include <memory>
 #include <utility>
+#include <vector>
 
+#include "base/byte_arena.h"
 #include "base/coding.h"
 #include "base/hash.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
+#include "types/erasure_counts.h"
 #include "types/inline_pairs.h"
 #include "types/sha256.h"
 #include "types/staging.h"
@@ -32,6 +36,11 @@ constexpr std::size_t kCollectionPrefixBytes = kMemberPrefix.size() + sizeof(uin
 constexpr uint64_t kFewMembers = 128;
 // A random seek favours members after wide gaps. Skipping up to so many evens that out.
 constexpr uint64_t kRandomSkip = 16;
+// A collection up to these sizes moves to a new id once it has so many tombstones for each member.
+constexpr uint64_t kMaximumMovedMembers = 1024;
+constexpr std::size_t kMaximumMovedBytes = 128 << 10;
+constexpr uint64_t kTombstonesPerMember = 4;
+constexpr uint64_t kMinimumTombstones = 128;
 
 bool is_long_name(std::string_view name) {
   return name.size() > kMaximumPlainNameBytes;
@@ -41,9 +50,14 @@ uint64_t name_hash(std::string_view name) {
   return hash_key(name) >> kNameHashShift;
 }
 
-void append_big_endian(std::string* out, uint64_t value, std::size_t bytes = sizeof(uint64_t)) {
+void append_big_endian(std::string* out, uint64_t value, std::size_t bytes) {
   const uint64_t swapped = __builtin_bswap64(value);
   out->append(reinterpret_cast<const char*>(&swapped) + sizeof(swapped) - bytes, bytes);
+}
+
+// Writes kCollectionPrefixBytes.
+void store_record_prefix(char* to, std::string_view prefix, uint64_t id) {
+  store(to + prefix.copy(to, kMemberPrefix.size()), __builtin_bswap64(id));
 }
 
 Status malformed_member() {
@@ -83,7 +97,7 @@ class MemberCursor final : public Cursor {
 }  // namespace
 
 Collection::Collection(Store& store, Key key, KeyType type) : store_(&store), key_(key) {
-  head_.type = type;
+  head_->type = type;
 }
 
 Result<Collection> Collection::open(Store& store, Key key, KeyType type) {
@@ -96,7 +110,7 @@ Result<Collection> Collection::open(Store& store, Key key, KeyType type) {
 
 Result<Collection> Collection::open(Store& store, Key key, const Object& object) {
   Collection collection(store, key, object.type);
-  ASHLAR_TRY(decode_head(object.value, &collection.head_));
+  ASHLAR_TRY(decode_head(object.value, &*collection.head_));
   collection.expires_at_ms_ = object.expires_at_ms;
   collection.exists_ = collection.key_is_occupied_ = true;
   return collection;
@@ -110,7 +124,7 @@ Result<Collection> Collection::replace(Store& store, Key key, KeyType type) {
 }
 
 Collection Collection::successor() const {
-  Collection next(*store_, key_, head_.type);
+  Collection next(*store_, key_, head_->type);
   next.expires_at_ms_ = expires_at_ms_;
   next.key_is_occupied_ = key_is_occupied_;
   next.is_replacement_ = true;
@@ -127,25 +141,28 @@ Status Collection::write_record(std::string_view stored, std::string_view value)
 }
 
 std::string_view Collection::member_key(std::string_view name) {
-  key_buffer_.reserve(kCollectionPrefixBytes + kNameHashBytes + 1 +
-                      std::min(name.size(), kMaximumPlainNameBytes));
-  key_buffer_.assign(kMemberPrefix);
-  append_big_endian(&key_buffer_, head_.id);
-  append_big_endian(&key_buffer_, name_hash(name), kNameHashBytes);
-  return is_long_name(name) ? key_buffer_.append(1, '\1').append(sha256_digest(name))
-                            : key_buffer_.append(1, '\0').append(name);
+  std::array<char, kCollectionPrefixBytes + sizeof(uint64_t)> front{};
+  store_record_prefix(front.data(), kMemberPrefix, head_->id);
+  ashlar::store(&front[kCollectionPrefixBytes],
+                __builtin_bswap64(name_hash(name) << kNameHashShift));
+  front[kCollectionPrefixBytes + kNameHashBytes] = is_long_name(name) ? '\1' : '\0';
+  std::string& stored = store_->record_key_buffer();
+  stored.clear();
+  stored.append(front.data(), kCollectionPrefixBytes + kNameHashBytes + 1);
+  return is_long_name(name) ? stored.append(sha256_digest(name)) : stored.append(name);
 }
 
 std::string_view Collection::item_key(std::string_view key) {
-  key_buffer_.assign(kItemPrefix);
-  append_big_endian(&key_buffer_, head_.id);
-  return key_buffer_.append(key);
+  std::string& stored = store_->record_key_buffer();
+  stored.resize(kCollectionPrefixBytes);
+  store_record_prefix(stored.data(), kItemPrefix, head_->id);
+  return stored.append(key);
 }
 
 Result<bool> Collection::get_member(std::string_view name, std::string* value) {
   if (is_inline()) {
     ASHLAR_TRY(store_->allowance().spend());
-    const PairPlace place = find_pair(head_.members, name, false);
+    const PairPlace place = find_pair(head_->members, name, false);
     if (value != nullptr) value->assign(place.value);
     return place.is_found();
   }
@@ -159,6 +176,7 @@ Result<bool> Collection::get_member(std::string_view name, std::string* value) {
 }
 
 Status Collection::write_member(std::string_view name, std::string_view value) {
+  has_written_member_ = true;
   if (!is_long_name(name)) return write_record(member_key(name), value);
   std::string both;
   append_prefixed(&both, name);
@@ -169,21 +187,21 @@ Result<bool> Collection::put_member(std::string_view name, std::string_view valu
                                     std::string* old_value) {
   if (is_inline()) {
     ASHLAR_TRY(store_->allowance().spend());
-    const PairPlace place = find_pair(head_.members, name, false);
+    const PairPlace place = find_pair(head_->members, name, false);
     const std::size_t bytes = name.size() + value.size() + 2;
     if (bytes > place.bytes) ASHLAR_TRY(spill_if_needed(bytes - place.bytes));
     if (is_inline()) {
       if (old_value != nullptr) old_value->assign(place.value);
-      put_pair(&head_.members, place, name, value);
-      if (!place.is_found()) ++head_.size;
+      put_pair(&head_->members, place, name, value);
+      if (!place.is_found()) ++head_->size;
       return !place.is_found();
     }
   }
   ASHLAR_TRY_ASSIGN(const bool found, get_member(name, old_value));
-  if (found && head_.type == KeyType::kSet) return false;  // it has no value that could change
+  if (found && head_->type == KeyType::kSet) return false;  // it has no value that could change
   if (found && old_value != nullptr && *old_value == value) return false;
   ASHLAR_TRY(write_member(name, value));
-  if (!found) ++head_.size;
+  if (!found) ++head_->size;
   return !found;
 }
 
@@ -195,23 +213,24 @@ Result<bool> Collection::erase_member(std::string_view name, std::string* old_va
 
 Status Collection::put_absent_member(std::string_view name, std::string_view value) {
   if (is_inline()) return put_member(name, value).status();
-  ++head_.size;
+  ++head_->size;
   return write_member(name, value);
 }
 
 Status Collection::erase_present_member(std::string_view name) {
   if (is_inline()) {
-    const PairPlace place = find_pair(head_.members, name, false);
-    head_.members.erase(place.offset, place.bytes);
+    const PairPlace place = find_pair(head_->members, name, false);
+    head_->members.erase(place.offset, place.bytes);
   } else {
     ASHLAR_TRY(records().remove(member_key(name)));
+    if (type() != KeyType::kSortedSet) note_tombstone();  // which is scanned by its items
   }
-  if (head_.size > 0) --head_.size;
+  if (head_->size > 0) --head_->size;
   return {};
 }
 
 EntryRange Collection::stored_members(uint64_t from_hash) {
-  std::string from = collection_prefix(kMemberPrefix, head_.id);
+  std::string from = collection_prefix(kMemberPrefix, head_->id);
   std::string to = end_of_prefix(from);
   append_big_endian(&from, from_hash, kNameHashBytes);
   return EntryRange(std::make_unique<MemberCursor>(
@@ -219,7 +238,7 @@ EntryRange Collection::stored_members(uint64_t from_hash) {
 }
 
 EntryRange Collection::members() {
-  return is_inline() ? range_of_pairs(head_.members) : stored_members(0);
+  return is_inline() ? range_of_pairs(head_->members) : stored_members(0);
 }
 
 Result<uint64_t> Collection::scan_members(uint64_t cursor, uint64_t count,
@@ -269,26 +288,35 @@ Status Collection::random_member(uint64_t random, const VisitMember& visit) {
 
 Result<bool> Collection::get_item(std::string_view key, std::string* value) {
   if (!is_inline()) return records().read(item_key(key), value);
-  const PairPlace place = find_pair(head_.items, key, true);
+  const PairPlace place = find_pair(head_->items, key, true);
   if (value != nullptr) value->assign(place.value);
   return place.is_found();
+}
+
+Status Collection::get_items(std::size_t count,
+                             const std::function<std::string_view(std::size_t)>& key_at,
+                             const Store::VisitRecord& visit) {
+  ByteArena bytes;
+  std::vector<std::string_view> keys(count);
+  for (std::size_t i = 0; i < count; ++i) keys[i] = bytes.keep(item_key(key_at(i)));
+  return records().read_many(keys, visit);
 }
 
 Status Collection::put_item(std::string_view key, std::string_view value) {
   if (key.size() > kMaximumItemKeyBytes) return Status::too_large("the key of an item is too long");
   if (is_inline()) {
-    const PairPlace place = find_pair(head_.items, key, true);
+    const PairPlace place = find_pair(head_->items, key, true);
     const std::size_t bytes = key.size() + value.size() + 2;
     if (bytes > place.bytes) ASHLAR_TRY(spill_if_needed(bytes - place.bytes));
-    if (is_inline()) put_pair(&head_.items, place, key, value);
+    if (is_inline()) put_pair(&head_->items, place, key, value);
   }
   return is_inline() ? store_->allowance().spend() : write_record(item_key(key), value);
 }
 
 Status Collection::erase_item(std::string_view key) {
   if (!is_inline()) return records().remove(item_key(key));
-  const PairPlace place = find_pair(head_.items, key, true);
-  head_.items.erase(place.offset, place.bytes);
+  const PairPlace place = find_pair(head_->items, key, true);
+  head_->items.erase(place.offset, place.bytes);
   return {};
 }
 
@@ -303,29 +331,29 @@ Status Collection::erase_items(std::string_view from, std::string_view to) {
 
 EntryRange Collection::items(std::string_view from, std::string_view to, bool reverse,
                              uint64_t expected) {
-  if (is_inline()) return range_of_pairs(head_.items, from, to, reverse);
+  if (is_inline()) return range_of_pairs(head_->items, from, to, reverse);
   std::string end = to.empty() ? end_of_prefix(item_key({})) : std::string(item_key(to));
   return records().range(std::string(item_key(from)), std::move(end), reverse,
                          kCollectionPrefixBytes, expected);
 }
 
 Status Collection::spill_if_needed(std::size_t added_bytes) {
-  if (head_.members.size() + head_.items.size() + added_bytes <= kMaximumInlineBytes) return {};
+  if (head_->members.size() + head_->items.size() + added_bytes <= kMaximumInlineBytes) return {};
   return spill();
 }
 
 Status Collection::take_id() {
-  head_.id = store_->new_collection_id(key_);
+  head_->id = store_->new_collection_id(key_);
   if (is_replacement_) staging_ = Staging::begin(*store_);
   return write_owner();
 }
 
 Status Collection::spill() {
   ASHLAR_TRY(take_id());
-  for (const auto& [name, value] : range_of_pairs(std::exchange(head_.members, {}))) {
+  for (const auto& [name, value] : range_of_pairs(std::exchange(head_->members, {}))) {
     ASHLAR_TRY(write_member(name, value));
   }
-  for (const auto& [key, value] : range_of_pairs(std::exchange(head_.items, {}))) {
+  for (const auto& [key, value] : range_of_pairs(std::exchange(head_->items, {}))) {
     ASHLAR_TRY(write_record(item_key(key), value));
   }
   return {};
@@ -333,15 +361,57 @@ Status Collection::spill() {
 
 Status Collection::write_owner() {
   std::string owner(1, static_cast<char>(key_.database));
-  return write_record(collection_prefix(kOwnerPrefix, head_.id), owner.append(key_.name));
+  return write_record(collection_prefix(kOwnerPrefix, head_->id), owner.append(key_.name));
+}
+
+void Collection::note_tombstone() {
+  ErasureCounts* const counts = store_->erasure_counts();
+  if (counts != nullptr && !is_inline() && size() <= kMaximumMovedMembers) ++counts->of(id());
+}
+
+// Compaction drops tombstones late, and none while an older snapshot is open. A command that only
+// removes members moves nothing, because it must also work on a full disk.
+Status Collection::leave_tombstones_if_due() {
+  ErasureCounts* const counts = store_->erasure_counts();
+  if (counts == nullptr || !has_written_member_ || size() > kMaximumMovedMembers) return {};
+  uint32_t& tombstones = counts->of(id());
+  if (tombstones < std::max(kMinimumTombstones, kTombstonesPerMember * size())) return {};
+  if (type() == KeyType::kHash && !metadata().empty()) return {};  // its deadlines are watched
+
+  constexpr std::size_t kBytesBesideRecord = 128;  // of its copy and its tombstone
+  std::vector<std::pair<std::string, std::string>> live;
+  std::size_t bytes = 0;
+  for (const std::string_view prefix : {kMemberPrefix, kItemPrefix, kOwnerPrefix}) {
+    const std::string from = collection_prefix(prefix, id());
+    const EntryRange range = store_->range(from, end_of_prefix(from));
+    for (const auto& [stored, value] : range) {
+      bytes += stored.size() + value.size();
+      if (bytes > kMaximumMovedBytes ||
+          !store_->has_spare_room(2 * bytes + kBytesBesideRecord * live.size())) {
+        tombstones = 0;
+        return {};
+      }
+      live.emplace_back(stored, value);
+    }
+    ASHLAR_TRY(range.status());
+  }
+  head_->id = store_->new_collection_id(key_);
+  for (auto& [stored, value] : live) {
+    ASHLAR_TRY(store_->remove(stored));
+    ashlar::store(&stored[kMemberPrefix.size()], __builtin_bswap64(id()));
+    ASHLAR_TRY(store_->write(stored, value));
+  }
+  tombstones = 0;  // only now, because a command that was cut short runs again
+  return {};
 }
 
 Status Collection::save() {
   if (staging_ != nullptr) ASHLAR_TRY(std::exchange(staging_, nullptr)->finish());
   is_replacement_ = false;
-  if (size() == 0 && head_.type != KeyType::kStream) return destroy();
+  if (size() == 0 && head_->type != KeyType::kStream) return destroy();
   key_is_occupied_ = true;
-  return store_->put_head(key_, encode_head(head_), expires_at_ms_);
+  if (exists_) ASHLAR_TRY(leave_tombstones_if_due());
+  return store_->put_head(key_, encode_head(*head_), expires_at_ms_);
 }
 
 Status Collection::destroy() {
@@ -357,28 +427,28 @@ Status Collection::move_to(Key key) {
 }
 
 Status Collection::copy_to(Key key) {
-  if (is_inline()) return store_->put_head(key, encode_head(head_), expires_at_ms_);
+  if (is_inline()) return store_->put_head(key, encode_head(*head_), expires_at_ms_);
   return copy_records_to(key, {}).status();
 }
 
 Status Collection::rewrite_without(const ItemTest& is_erased) {
-  ASHLAR_TRY_ASSIGN(head_.id, copy_records_to(key_, is_erased));
+  ASHLAR_TRY_ASSIGN(head_->id, copy_records_to(key_, is_erased));
   return {};
 }
 
 Result<uint64_t> Collection::copy_records_to(Key key, const ItemTest& is_omitted) {
-  Collection copy(*store_, key, head_.type);
-  copy.head_ = head_;
+  Collection copy(*store_, key, head_->type);
+  *copy.head_ = *head_;
   copy.expires_at_ms_ = expires_at_ms_;
   copy.is_replacement_ = true;
   ASHLAR_TRY(copy.take_id());
   for (const std::string_view prefix : {kMemberPrefix, kItemPrefix}) {
-    const std::string from = collection_prefix(prefix, head_.id);
-    const std::string to = collection_prefix(prefix, copy.head_.id);
+    const std::string from = collection_prefix(prefix, head_->id);
+    const std::string to = collection_prefix(prefix, copy.head_->id);
     const EntryRange range = store_->range(from, end_of_prefix(from), false, from.size());
     for (const auto& [rest, value] : range) {
       if (is_omitted && prefix == kItemPrefix && is_omitted(rest, value)) continue;
-      ASHLAR_TRY(copy.write_record(key_buffer_.assign(to).append(rest), value));
+      ASHLAR_TRY(copy.write_record(store_->record_key_buffer().assign(to).append(rest), value));
     }
     ASHLAR_TRY(range.status());
   }

@@ -11,6 +11,7 @@
 
 #include "ashlar/range.h"
 #include "ashlar/result.h"
+#include "base/recycled.h"
 #include "types/head.h"
 #include "types/store.h"
 
@@ -49,19 +50,19 @@ class Collection {
 
   // Whether the key held this collection when it was opened.
   bool exists() const { return exists_; }
-  KeyType type() const { return head_.type; }
-  uint64_t id() const { return head_.id; }
-  bool is_inline() const { return head_.id == 0; }
+  KeyType type() const { return head_->type; }
+  uint64_t id() const { return head_->id; }
+  bool is_inline() const { return head_->id == 0; }
   Store& store() const { return *store_; }
   Key key() const { return key_; }
 
   // The number of elements. put_member() and erase_member() maintain it; a type that has only
   // items sets it itself.
-  uint64_t size() const { return head_.size; }
-  void set_size(uint64_t size) { head_.size = size; }
+  uint64_t size() const { return head_->size; }
+  void set_size(uint64_t size) { head_->size = size; }
   // A few bytes of the type's own, stored in the head. Empty in a new collection.
-  const std::string& metadata() const { return head_.metadata; }
-  void set_metadata(std::string metadata) { head_.metadata = std::move(metadata); }
+  const std::string& metadata() const { return head_->metadata; }
+  void set_metadata(std::string metadata) { head_->metadata = std::move(metadata); }
   void set_expires_at_ms(uint64_t at_ms) { expires_at_ms_ = at_ms; }
 
   // --- Members ---
@@ -95,6 +96,9 @@ class Collection {
 
   // --- Items. Writes do not read first, and do not change size(). ---
   Result<bool> get_item(std::string_view key, std::string* value);
+  // Store::read_many() for the items key_at(0) to key_at(count - 1). Not if it is inline.
+  Status get_items(std::size_t count, const std::function<std::string_view(std::size_t)>& key_at,
+                   const Store::VisitRecord& visit);
   Status put_item(std::string_view key, std::string_view value);
   Status erase_item(std::string_view key);
   // Erases [from, to) with one range tombstone. These are costly to the engine when there are many:
@@ -110,6 +114,10 @@ class Collection {
   EntryRange items(std::string_view from, std::string_view to, bool reverse = false,
                    uint64_t expected = UINT64_MAX);
 
+  // Counts a tombstone that scans have to step over; those of a set or hash count by themselves.
+  // When a small collection has many, the next save() that stores a member moves its records to a
+  // new id.
+  void note_tombstone();
   // Moves the members and items of an inline collection out of the head.
   Status spill();
   // Writes the head; call it once after any change, and only then. If size() is 0 it deletes the
@@ -124,6 +132,21 @@ class Collection {
   Status copy_to(Key key);
 
  private:
+  // A head that is cheap to move, because opening a collection moves it several times.
+  class BoxedHead {
+   public:
+    BoxedHead() : box_(std::make_unique<Box>()) {}
+    BoxedHead(const BoxedHead& other) : box_(std::make_unique<Box>(*other.box_)) {}
+    BoxedHead(BoxedHead&&) = default;
+    BoxedHead& operator=(BoxedHead&&) = default;
+    Head& operator*() const { return *box_; }
+    Head* operator->() const { return box_.get(); }
+
+   private:
+    struct Box final : Head, Recycled<Box> {};
+    std::unique_ptr<Box> box_;
+  };
+
   Collection(Store& store, Key key, KeyType type);
 
   Status spill_if_needed(std::size_t added_bytes);
@@ -131,6 +154,7 @@ class Collection {
   Status take_id();
   // Returns the id of the saved copy. `is_omitted` may be empty.
   Result<uint64_t> copy_records_to(Key key, const ItemTest& is_omitted);
+  Status leave_tombstones_if_due();
   Store& records() const;
   Status write_record(std::string_view stored, std::string_view value);
   Status write_owner();
@@ -141,13 +165,13 @@ class Collection {
 
   Store* store_;
   Key key_;
-  Head head_;
+  BoxedHead head_;
   uint64_t expires_at_ms_ = 0;
   bool exists_ = false;
   bool key_is_occupied_ = false;
   bool is_replacement_ = false;
+  bool has_written_member_ = false;
   std::shared_ptr<Staging> staging_;  // of a replacement, until it is saved
-  std::string key_buffer_;
 };
 
 }  // namespace ashlar::redis

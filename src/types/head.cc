@@ -1,5 +1,7 @@
 #include "types/head.h"
 
+#include <algorithm>
+
 #include "base/chunked_string.h"
 #include "base/coding.h"
 
@@ -18,14 +20,19 @@ bool is_sequence_of_pairs(std::string_view bytes) {
 }  // namespace
 
 std::string encode_head(const Head& head) {
-  std::string bytes(1, static_cast<char>(head.type));
-  append_varint(&bytes, head.size);
-  append_varint(&bytes, head.id);
-  append_prefixed(&bytes, head.metadata);
+  constexpr std::size_t kMaximumNumberBytes = 41;  // the type and four varints
+  std::string bytes(
+      kMaximumNumberBytes + head.metadata.size() + head.members.size() + head.items.size(),
+      static_cast<char>(head.type));
+  char* end = store_varint(store_varint(&bytes[1], head.size), head.id);
+  end = std::copy(head.metadata.begin(), head.metadata.end(),
+                  store_varint(end, head.metadata.size()));
   if (head.id == 0) {
-    append_prefixed(&bytes, head.members);
-    bytes.append(head.items);
+    end =
+        std::copy(head.members.begin(), head.members.end(), store_varint(end, head.members.size()));
+    end = std::copy(head.items.begin(), head.items.end(), end);
   }
+  bytes.resize(static_cast<std::size_t>(end - bytes.data()));
   return bytes;
 }
 

@@ -18,6 +18,8 @@ constexpr uint64_t kWholeBias = uint64_t{1} << 63;
 constexpr Position kOrigin = kWholeBias * kOne;
 // From this many adjacent elements on, one range tombstone erases them.
 constexpr uint64_t kRangeErasureElements = 4096;
+// Up to so many elements at known positions are looked up, because a scan must sort the memtable.
+constexpr uint64_t kMaximumLookups = 50;
 // Renumbering first considers this many elements on each side of a full gap.
 constexpr uint64_t kFirstReach = 64;
 // Renumbered elements get this fraction of an even spacing. The rest goes to the gap that was
@@ -132,7 +134,7 @@ Status List::walk(End end, Position from, uint64_t count, const VisitItem& visit
   if (count == 0) return {};
   const ItemKey low(end == kLeft ? from : edge_[kLeft]);
   const ItemKey high(end == kLeft ? edge_[kRight] : from);
-  const EntryRange items = collection_.items(low.view(), high.successor(), end == kRight);
+  const EntryRange items = collection_.items(low.view(), high.successor(), end == kRight, count);
   for (const auto& [key, element] : items) {
     ASHLAR_TRY_ASSIGN(const Position position, position_of(key));
     ASHLAR_TRY_ASSIGN(const bool goes_on, visit(position, element));
@@ -161,17 +163,24 @@ Result<List::Position> List::locate(End end, uint64_t offset) {
 }
 
 Status List::for_each(End end, uint64_t offset, uint64_t count, const Visit& visit) {
+  using namespace list_format;
   if (offset >= size() || count == 0) return {};
   count = std::min(count, size() - offset);
   ASHLAR_TRY_ASSIGN(const Position from, locate(end, offset));
-  if (count > 1) {
+  const bool are_known = count == 1 || (count <= kMaximumLookups && offset + count <= run_[end] &&
+                                        collection_.store().is_local());
+  if (!are_known || collection_.is_inline()) {
     return walk(end, from, count, [&](Position, std::string_view value) { return visit(value); });
   }
-  // A point read costs less than opening a scan.
-  std::string element;
-  ASHLAR_TRY_ASSIGN(const bool found,
-                    collection_.get_item(list_format::ItemKey(from).view(), &element));
-  return found ? visit(element).status() : list_format::damaged();
+  ItemKey key(from);
+  const auto key_at = [&](std::size_t i) {
+    key = ItemKey(away_from(end, from, i * kOne));
+    return key.view();
+  };
+  return collection_.get_items(count, std::cref(key_at),
+                               [&](std::size_t, const std::string* element) -> Result<bool> {
+                                 return element != nullptr ? visit(*element) : damaged();
+                               });
 }
 
 Status List::push(End end, std::string_view element) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <memory>
+#include <span>
 #include <utility>
 
 #include "base/coding.h"
@@ -13,11 +14,11 @@
 namespace ashlar::redis {
 namespace {
 
-constexpr std::size_t kSpanBoundBytes = 128;
+constexpr std::size_t kSpanBoundBytes = LiveSpans::kBoundBytes;
 // The head is rewritten with every change, so the spans must stay small. Two always fit.
 constexpr std::size_t kMaximumSpans = 8;
 constexpr std::size_t kMaximumSpanBytes = 4 * kSpanBoundBytes;
-constexpr std::size_t kUsualEncodedBytes = 96;
+constexpr std::size_t kUsualEncodedBytes = 64;
 // Crossing fewer tombstones than this costs less than another seek.
 constexpr uint64_t kTombstonesWorthASeek = 32;
 
@@ -27,7 +28,10 @@ std::string_view span_bound_of(std::string_view key) {
 
 // The first key after all those that have this bound; empty if there is none.
 std::string end_of_span_bound(std::string_view bound) {
-  return bound.size() < kSpanBoundBytes ? std::string(bound) + '\0' : end_of_prefix(bound);
+  if (bound.size() == kSpanBoundBytes) return end_of_prefix(bound);
+  std::string end(bound.size() + 1, '\0');
+  bound.copy(end.data(), bound.size());
+  return end;
 }
 
 // The binary logarithm of the distance between two keys, read as fractions.
@@ -41,12 +45,13 @@ int log_distance(std::string_view low, std::string_view high) {
 class SpanCursor final : public Cursor {
  public:
   // The last of `parts` is read first.
-  SpanCursor(Collection& collection, std::vector<StoredRange> parts, bool reverse)
-      : collection_(collection), parts_(std::move(parts)), reverse_(reverse) {
+  SpanCursor(Collection& collection, std::vector<StoredRange> parts, bool reverse,
+             uint64_t expected)
+      : collection_(collection), parts_(std::move(parts)), reverse_(reverse), expected_(expected) {
     show();
   }
   void next() override {
-    ++items_.begin();
+    if (items_.begin() != items_.end()) ++items_.begin();
     show();
   }
   const Status& status() const override { return items_.status(); }
@@ -54,16 +59,36 @@ class SpanCursor final : public Cursor {
  private:
   void show() {
     while (items_.begin() == items_.end() && items_.status().ok() && !parts_.empty()) {
-      items_ = collection_.items(parts_.back().from, parts_.back().to, reverse_);
+      part_ = std::move(parts_.back());
       parts_.pop_back();
+      const bool has_one_key = part_.to.size() == part_.from.size() + 1 &&
+                               part_.to.back() == '\0' && part_.to.starts_with(part_.from);
+      if (!has_one_key) {
+        items_ = {};  // so that the next cursor can use its iterators
+        items_ = collection_.items(part_.from, part_.to, reverse_, expected_);
+      } else if (show_only_key()) {
+        return;
+      }
     }
     valid_ = items_.begin() != items_.end();
-    if (valid_) entry_ = *items_.begin();
+    if (valid_) entry_ = whole_entry(*items_.begin());
+  }
+
+  // A point read costs less than opening a scan.
+  bool show_only_key() {
+    const Result<bool> found = collection_.get_item(part_.from, &value_);
+    if (!found.ok()) items_ = EntryRange(found.status());
+    entry_ = {part_.from, value_};
+    valid_ = found.value_or(false);
+    return valid_;
   }
 
   Collection& collection_;
   std::vector<StoredRange> parts_;
   const bool reverse_;
+  const uint64_t expected_;
+  StoredRange part_;
+  std::string value_;
   EntryRange items_;
 };
 
@@ -74,18 +99,19 @@ Result<LiveSpans> LiveSpans::decode(std::string_view bytes) {
   if (bytes.empty()) return decoded;
   ByteReader reader(bytes);
   decoded.gap_above_ = reader.varint();
-  std::vector<Span>& spans = decoded.spans_;
+  auto& spans = decoded.spans_;
+  spans.reserve(kMaximumSpans);
   do {
     const uint64_t gap = reader.varint();
     const std::string_view first = reader.prefixed();
     std::string_view last = reader.prefixed();
     if (last.empty()) last = first;
-    const std::string_view previous = spans.empty() ? std::string_view() : spans.back().last;
+    const std::string_view previous = spans.empty() ? std::string_view() : spans.back().last.view();
     if (!reader.ok() || first <= previous || last < first || spans.size() == kMaximumSpans ||
         std::max(first.size(), last.size()) > kSpanBoundBytes) {
       return Status::corruption("the head of a sorted set has malformed bounds");
     }
-    spans.push_back({std::string(first), std::string(last), gap});
+    spans.emplace_back(first, last, gap);
   } while (reader.left() > 0);
   return decoded;
 }
@@ -93,12 +119,12 @@ Result<LiveSpans> LiveSpans::decode(std::string_view bytes) {
 std::string LiveSpans::encode() const {
   std::string bytes;
   if (spans_.empty()) return bytes;
-  bytes.reserve(kUsualEncodedBytes);
+  bytes.reserve(kUsualEncodedBytes * spans_.size());
   append_varint(&bytes, gap_above_);
   for (const Span& span : spans_) {
     append_varint(&bytes, span.gap_below);
     append_prefixed(&bytes, span.first);
-    append_prefixed(&bytes, span.last == span.first ? std::string_view() : span.last);
+    append_prefixed(&bytes, span.last.view() == span.first ? std::string_view() : span.last.view());
   }
   return bytes;
 }
@@ -133,8 +159,7 @@ void LiveSpans::note_put(std::string_view key) {
   const uint64_t gap = gap_below(index);
   if (gap >= kTombstonesWorthASeek) {
     // The tombstones may be on either side, so both parts of the gap keep its estimate.
-    spans_.insert(spans_.begin() + static_cast<std::ptrdiff_t>(index),
-                  {std::string(bound), std::string(bound), gap});
+    spans_.insert(spans_.begin() + static_cast<std::ptrdiff_t>(index), Span(bound, bound, gap));
   } else if (index < spans_.size()) {
     spans_[index].first = bound;
   } else {
@@ -180,7 +205,7 @@ void LiveSpans::close_least_useful_gap() {
     if (use_of(index) < use_of(least)) least = index;
   }
   Span& joined = spans_[least - 1];
-  joined.last = std::move(spans_[least].last);
+  joined.last = spans_[least].last;
   joined.last_is_stale = spans_[least].last_is_stale;
   joined.erased += spans_[least].erased;
   spans_.erase(spans_.begin() + static_cast<std::ptrdiff_t>(least));
@@ -206,10 +231,8 @@ Result<bool> LiveSpans::shrink_span(Collection& collection, std::size_t index) {
 
 Status LiveSpans::shrink(Collection& collection) {
   if (!is_known() && !collection.is_inline()) {
-    spans_.push_back({.first = std::string(1, '\0'),
-                      .last = std::string(kSpanBoundBytes, '\xff'),
-                      .first_is_stale = true,
-                      .last_is_stale = true});
+    Span& all = spans_.emplace_back(std::string(1, '\0'), std::string(kSpanBoundBytes, '\xff'), 0);
+    all.first_is_stale = all.last_is_stale = true;
   }
   for (std::size_t index = spans_.size(); index-- > 0;) {
     ASHLAR_TRY_ASSIGN(const bool has_items, shrink_span(collection, index));
@@ -230,7 +253,9 @@ EntryRange LiveSpans::items(Collection& collection, std::string_view from, std::
     return to.empty() || from < to ? collection.items(from, to, reverse, expected) : EntryRange();
   }
   std::vector<StoredRange> parts;
-  for (const Span& span : spans_) {
+  parts.reserve(spans_.size());
+  for (const Span& span : std::span(spans_).subspan(first_reaching(span_bound_of(from)))) {
+    if (!to.empty() && to <= span.first) break;
     StoredRange part{std::string(std::max<std::string_view>(from, span.first)),
                      end_of_span_bound(span.last)};
     if (!to.empty() && (part.to.empty() || to < part.to)) part.to = to;
@@ -238,7 +263,7 @@ EntryRange LiveSpans::items(Collection& collection, std::string_view from, std::
   }
   if (parts.size() == 1) return collection.items(parts[0].from, parts[0].to, reverse, expected);
   if (!reverse) std::ranges::reverse(parts);
-  return EntryRange(std::make_unique<SpanCursor>(collection, std::move(parts), reverse));
+  return EntryRange(std::make_unique<SpanCursor>(collection, std::move(parts), reverse, expected));
 }
 
 }  // namespace ashlar::redis

@@ -10,6 +10,7 @@
 // No bytes at all mean that nothing is known, as in an inline collection.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -17,6 +18,7 @@
 
 #include "ashlar/range.h"
 #include "ashlar/result.h"
+#include "base/recycled.h"
 #include "types/collection.h"
 
 namespace ashlar::redis {
@@ -28,6 +30,8 @@ namespace ashlar::redis {
 // Threads: one at a time.
 class LiveSpans {
  public:
+  static constexpr std::size_t kBoundBytes = 128;
+
   // kCorruption unless the bytes have the structure above.
   static Result<LiveSpans> decode(std::string_view bytes);
 
@@ -54,10 +58,27 @@ class LiveSpans {
                    uint64_t expected = UINT64_MAX) const;
 
  private:
+  // The front of an item key. Every command decodes all bounds, so they allocate nothing.
+  class Bound {
+   public:
+    // NOLINTNEXTLINE(google-explicit-constructor,cppcoreguidelines-pro-type-member-init)
+    Bound(std::string_view key) : size_(key.copy(bytes_.data(), kBoundBytes)) {}
+    // NOLINTNEXTLINE(google-explicit-constructor)
+    operator std::string_view() const { return view(); }
+    std::string_view view() const { return {bytes_.data(), size_}; }
+    std::size_t size() const { return size_; }
+
+   private:
+    std::array<char, kBoundBytes> bytes_;
+    std::size_t size_;
+  };
   struct Span {
-    std::string first;
-    std::string last;
-    uint64_t gap_below = 0;
+    Span(std::string_view low, std::string_view high, uint64_t gap)
+        : first(low), last(high), gap_below(gap) {}
+
+    Bound first;
+    Bound last;
+    uint64_t gap_below;
     // Since the last save:
     uint64_t erased = 0;
     bool first_is_stale = false;
@@ -70,7 +91,7 @@ class LiveSpans {
   bool is_too_large() const;
   void close_least_useful_gap();
 
-  std::vector<Span> spans_;
+  std::vector<Span, RecyclingArrayAllocator<Span>> spans_;
   uint64_t gap_above_ = 0;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <ranges>
+#include <span>
 #include <utility>
 
 #include "base/coding.h"
@@ -50,7 +51,7 @@ Result<uint64_t> count_entries(const EntryRange& range) {
 
 // A guess, which takes the keys between `from` and `to` to be spread evenly.
 bool is_in_upper_half(std::string_view key, std::string_view from, std::string_view to) {
-  if (key < from || key >= to) return false;
+  if (key < from || key >= to) return key >= to;
   const std::size_t common = common_prefix_bytes(from, to, std::min(from.size(), to.size()));
   const uint64_t place = order_prefix64(key.substr(common));
   return place - order_prefix64(from.substr(common)) > order_prefix64(to.substr(common)) - place;
@@ -138,17 +139,24 @@ Result<RankIndex::Path> RankIndex::descend(Collection& collection, const IsBeyon
     ASHLAR_TRY_ASSIGN(Node* const node, load(collection, number));
     // set_count() needs each node to be on the path only once.
     if (std::ranges::count(path.branches, node, &Branch::node) > 0) break;
-    ASHLAR_TRY_ASSIGN(Branch branch, branch_at(node, 0));
-    while (branch.end < node->bytes.size()) {
-      ASHLAR_TRY_ASSIGN(const Branch next, branch_at(node, branch.end));
-      if (!is_beyond(next.separator, path.items_below + branch.count)) {
-        path.to = next.separator;
+    ByteReader in(node->bytes);
+    std::size_t begin = 0;
+    for (in.prefixed(); in.ok();) {
+      const uint64_t count = in.varint();
+      in.varint();
+      if (count == 0 || in.left() == 0) break;
+      const std::size_t next = node->bytes.size() - in.left();
+      const std::string_view separator = in.prefixed();
+      if (!is_beyond(separator, path.items_below + count)) {
+        path.to = separator;
         break;
       }
-      path.items_below += branch.count;
-      path.from = next.separator;
-      branch = next;
+      path.items_below += count;
+      path.from = separator;
+      begin = next;
     }
+    if (!in.ok()) return damaged_ranks("a node is malformed");
+    ASHLAR_TRY_ASSIGN(const Branch branch, branch_at(node, begin));
     path.branches.push_back(branch);
     if (branch.child == kRankLeaf) return path;
     number = branch.child;
@@ -157,8 +165,12 @@ Result<RankIndex::Path> RankIndex::descend(Collection& collection, const IsBeyon
 }
 
 Result<RankIndex::Path> RankIndex::find(Collection& collection, std::string_view key) {
-  return descend(collection,
-                 [&](std::string_view separator, uint64_t) { return key >= separator; });
+  return descend(collection, [&](std::string_view separator, uint64_t) {
+    // Separators are a few bytes long, for which a call of memcmp() does not pay.
+    const auto [left, right] = std::ranges::mismatch(key, separator);
+    return right == separator.end() ||
+           (left != key.end() && std::char_traits<char>::lt(*right, *left));
+  });
 }
 
 Status RankIndex::cut_leaf(Items items, const Path& path) {
@@ -210,7 +222,13 @@ Status RankIndex::extend(Items items) {
 Status RankIndex::note_put(Items items, std::string_view key) {
   if (!exists()) return {};
   ASHLAR_TRY_ASSIGN(const Path path, find(items.collection, key));
-  for (const Branch& branch : path.branches) set_count(branch, branch.count + 1);
+  return count_put(items, key, path, 0);
+}
+
+Status RankIndex::count_put(Items items, std::string_view key, const Path& path,
+                            std::size_t depth) {
+  for (const Branch& branch : std::span(path.branches).subspan(depth))
+    set_count(branch, branch.count + 1);
   if (path.branches.back().count < kMaximumLeafItems) return {};
   ASHLAR_TRY_ASSIGN(const Path changed, find(items.collection, key));
   return cut_leaf(items, changed);
@@ -222,6 +240,23 @@ Status RankIndex::note_erase(Items items, std::string_view key) {
   ASHLAR_TRY_ASSIGN(const Path path, find(items.collection, key));
   for (const Branch& branch : path.branches) set_count(branch, branch.count - 1);
   return {};
+}
+
+Status RankIndex::note_move(Items items, std::string_view from, std::string_view to) {
+  if (!exists()) return {};
+  ASHLAR_TRY_ASSIGN(const Path old, find(items.collection, from));
+  if (to >= old.from && to < old.to) return {};
+  ASHLAR_TRY_ASSIGN(Path path, find(items.collection, to));
+  const auto fork =
+      std::ranges::mismatch(old.branches, path.branches, {}, &Branch::begin, &Branch::begin).in1;
+  if (fork == old.branches.end()) return damaged_ranks("its separators are out of order");
+  const std::size_t bytes = fork->node->bytes.size();
+  for (const Branch& branch : std::span(fork, old.branches.end()))
+    set_count(branch, branch.count - 1);
+  if (fork->node->bytes.size() != bytes) {  // the branches of that node have moved
+    ASHLAR_TRY_ASSIGN(path, find(items.collection, to));
+  }
+  return count_put(items, to, path, static_cast<std::size_t>(fork - old.branches.begin()));
 }
 
 // Follows the branches, because a scan for the nodes would cross the tombstones of former ones.
@@ -253,7 +288,9 @@ Status RankIndex::save(Collection& collection) {
 Result<uint64_t> RankIndex::position_of(Items items, std::string_view key) {
   if (key.empty()) return uint64_t{0};
   ASHLAR_TRY_ASSIGN(const Path path, find(items.collection, key));
-  const bool is_late = is_in_upper_half(key, path.from, path.to);
+  const bool is_late =
+      items.spans.is_known() && is_in_upper_half(key, std::max(path.from, items.spans.lowest()),
+                                                 std::min(path.to, items.spans.highest()));
   const EntryRange walked = is_late ? items.spans.items(items.collection, key, path.to, false)
                                     : items.spans.items(items.collection, path.from, key, false);
   ASHLAR_TRY_ASSIGN(const uint64_t passed, count_entries(walked));

@@ -57,6 +57,8 @@ class RankIndex {
   // To be called after each item that is added or erased.
   Status note_put(Items items, std::string_view key);
   Status note_erase(Items items, std::string_view key);
+  // Both at once. Only the nodes below the common ancestor of the two keys change.
+  Status note_move(Items items, std::string_view from, std::string_view to);
   // Writes the changed nodes.
   Status save(Collection& collection);
 
@@ -100,6 +102,8 @@ class RankIndex {
   template <typename IsBeyond>
   Result<Path> descend(Collection& collection, const IsBeyond& is_beyond);
   Result<Path> find(Collection& collection, std::string_view key);
+  // Counts a new item in the nodes from `depth` down.
+  Status count_put(Items items, std::string_view key, const Path& path, std::size_t depth);
   Status cut_leaf(Items items, const Path& path);
   Status split_nodes(const Path& path);
   Status drop(Collection& collection);

@@ -24,6 +24,8 @@ constexpr std::size_t kStemBytes = 1024;
 constexpr std::size_t kStemSortBytes = std::size_t{4} << 20;
 // Walking past fewer members than this costs less than a search in the rank index.
 constexpr uint64_t kShortWalk = 64;
+// A sliding window drops about so many members at a time.
+constexpr uint64_t kUsualTrim = 4;
 // A walk past so many asks for a rank index.
 constexpr uint64_t kLongWalk = 512;
 // After removals of this size, the rest of a range is measured before it is removed.
@@ -149,15 +151,25 @@ class SortedSet::Walk {
   // Unless null, it may get the key of the item after the last one visited.
   std::string* following = nullptr;
 
-  bool begins_at_end() const { return offset == 0 && !names && (reverse ? to : from).empty(); }
+  bool begins_at_end(const LiveSpans& spans) const {
+    return offset == 0 && !names && (reverse ? to.empty() : from <= spans.lowest());
+  }
 
   Status run(SortedSet& set, const Visit& visit) {
     if (limit == 0) return {};
     const uint64_t expected =
         limit < kShortWalk && offset < kShortWalk ? offset + limit + 1 : UINT64_MAX;
-    const EntryRange items = set.spans_.items(set.collection_, from, to, reverse, expected);
+    // Reading one item too many saves a second scan for the set's new first item.
+    const bool passes_end = following != nullptr && !reverse && to > set.spans_.lowest();
+    const EntryRange items =
+        set.spans_.items(set.collection_, from, passes_end ? std::string_view() : to, reverse,
+                         passes_end ? kUsualTrim : expected);
     for (auto item = items.begin(); limit > 0 && item != items.end();) {
       const std::string_view key = (*item).key;
+      if (passes_end && key >= to) {
+        *following = key;
+        break;
+      }
       ASHLAR_TRY_ASSIGN(const double score, decode_score(key.substr(0, kScoreBytes)));
       if (has_stem(key)) {
         ASHLAR_TRY(run_stem(set, items, score, visit));
@@ -253,15 +265,13 @@ Result<std::optional<double>> SortedSet::add(std::string_view name, double score
   std::string old_value;
   ASHLAR_TRY_ASSIGN(const bool is_new,
                     collection_.put_member(name, encode_score(score), &old_value));
-  std::optional<double> old_score;
-  if (!is_new) {
-    ASHLAR_TRY_ASSIGN(const double replaced, decode_score(old_value));
-    old_score = replaced;
-    if (replaced == score) return old_score;
-    ASHLAR_TRY(erase_item(name, replaced));
+  if (is_new) {
+    ASHLAR_TRY(put_item(name, score));
+    return std::optional<double>();
   }
-  ASHLAR_TRY(put_item(name, score));
-  return old_score;
+  ASHLAR_TRY_ASSIGN(const double replaced, decode_score(old_value));
+  if (replaced != score) ASHLAR_TRY(move_item(name, replaced, score));
+  return std::optional(replaced);
 }
 
 Status SortedSet::add_absent(std::string_view name, double score) {
@@ -283,12 +293,24 @@ Status SortedSet::erase_item(std::string_view name, double score) {
   return ranks_.note_erase(indexed(), key);
 }
 
+Status SortedSet::move_item(std::string_view name, double old_score, double score) {
+  const std::string from = scored_item_key(name, old_score);
+  const std::string to = scored_item_key(name, score);
+  ASHLAR_TRY(collection_.erase_item(from));
+  ASHLAR_TRY(collection_.put_item(to, has_stem(to) ? name : std::string_view()));
+  collection_.note_tombstone();
+  spans_.note_erase(from);
+  spans_.note_put(to);
+  return ranks_.note_move(indexed(), from, to);
+}
+
 Result<bool> SortedSet::remove(std::string_view name) {
   std::string value;
   ASHLAR_TRY_ASSIGN(const bool found, collection_.erase_member(name, &value));
   if (!found) return false;
   ASHLAR_TRY_ASSIGN(const double score, decode_score(value));
   ASHLAR_TRY(erase_item(name, score));
+  collection_.note_tombstone();
   return true;
 }
 
@@ -324,7 +346,7 @@ Result<SortedSet::Remainder> SortedSet::erase_some(Walk walk, const Visit& visit
   Remainder rest;
   std::size_t erased_bytes = 0;
   std::string following;
-  if (spans_.is_known() && walk.begins_at_end()) walk.following = &following;
+  if (spans_.is_known() && walk.begins_at_end(spans_)) walk.following = &following;
   ASHLAR_TRY(walk.run(*this, [&](std::string_view name, double score) -> Status {
     if (visit) ASHLAR_TRY(visit(name, score));
     if (erased_bytes > budget_bytes) {
@@ -360,7 +382,7 @@ Status SortedSet::save() {
   if (size() == 0) return collection_.save();
   ASHLAR_TRY(ranks_.save(collection_));
   ASHLAR_TRY(spans_.shrink(collection_));
-  collection_.set_metadata(ranks_.encode() + spans_.encode());
+  collection_.set_metadata(ranks_.exists() ? ranks_.encode() + spans_.encode() : spans_.encode());
   return collection_.save();
 }
 

@@ -127,6 +127,7 @@ class SortedSet {
   RankIndex::Items indexed() { return {collection_, spans_}; }
   Status put_item(std::string_view name, double score);
   Status erase_item(std::string_view name, double score);
+  Status move_item(std::string_view name, double old_score, double score);
   Result<Remainder> erase_some(Walk walk, const Visit& visit, std::size_t budget_bytes);
   Status copy_without(const Remainder& remainder, bool reverse);
   EntryRange items(std::string_view from, std::string_view to, bool reverse = false);

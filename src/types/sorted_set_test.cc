@@ -4,10 +4,12 @@
 
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "env/sim/sim_env.h"
 #include "txn/transaction_state.h"
+#include "types/erasure_counts.h"
 
 namespace ashlar::redis::sorted_set_test {
 namespace {
@@ -114,6 +116,36 @@ TEST_F(SortedSetTest, RanksStayExactWhileTheIndexGrowsAndShrinks) {
   store_.allowance() = Allowance(500);
   EXPECT_EQ(open().rank("back", 30'000).value(), 100U);
   EXPECT_EQ(open().rank("80000", 80'000).value(), 20'001U);
+}
+
+TEST_F(SortedSetTest, ANewScoreWritesOnlyTheNodesWhoseCountsChange) {
+  fill(10'000);
+  SortedSet set = open();
+  while (set.can_extend_ranks()) ASSERT_TRUE(set.extend_ranks().ok());
+  ASSERT_TRUE(set.save().ok());
+  // A member, two items and the head; then its own node; then the root and another node.
+  for (const auto& [score, writes] : {std::pair(101.5, 4U), {200.5, 5U}, {9000.5, 7U}}) {
+    const std::size_t before = transaction_.writes().size();
+    add("100", score);
+    EXPECT_EQ(transaction_.writes().size() - before, writes) << score;
+  }
+  for (int i = 0; i < 10'000; ++i) add(std::to_string(i), i * 7919 % 100 + 5000);
+  EXPECT_TRUE(open().verify().ok());
+}
+
+TEST_F(SortedSetTest, ASmallSetLeavesItsTombstonesBehind) {
+  ErasureCounts counts;
+  store_.set_erasure_counts(&counts);
+  fill(100);
+  std::set<uint64_t> ids;
+  for (int i = 0; i < 1000; ++i) {
+    add(std::to_string(i % 100), i * 7919 % 1001 + 0.5);
+    ids.insert(open().collection().id());
+  }
+  EXPECT_EQ(ids.size(), 3U);
+  EXPECT_TRUE(open().verify().ok());
+  const std::string old = collection_prefix(kItemPrefix, *ids.begin());
+  EXPECT_TRUE(store_.range(old, old + '\xff').to_vector().empty());
 }
 
 TEST_F(SortedSetTest, VerifyFindsADamagedRankIndex) {

@@ -7,7 +7,9 @@
 
 #include "base/head_mark.h"
 #include "base/limits.h"
+#include "base/recycled.h"
 #include "base/try.h"
+#include "env/read_ahead.h"
 #include "txn/read_probes.h"
 #include "txn/transaction_state.h"
 #include "types/format_record.h"
@@ -23,7 +25,7 @@ constexpr std::size_t kBytesPerStep = 1024;
 constexpr uint64_t kStepsPerLookup = 4;
 
 // Spends from an allowance for each entry, and strips a prefix from the keys.
-class MeteredCursor final : public Cursor {
+class MeteredCursor final : public Cursor, public Recycled<MeteredCursor> {
  public:
   MeteredCursor(std::unique_ptr<Cursor> inner, std::size_t strip, Allowance* allowance)
       : inner_(std::move(inner)), strip_(strip), allowance_(*allowance) {
@@ -39,10 +41,11 @@ class MeteredCursor final : public Cursor {
   void show() {
     valid_ = inner_->valid();
     if (!valid_) return;
-    entry_ = inner_->entry();
+    entry_ = whole_entry(inner_->entry());
     entry_.key.remove_prefix(strip_);
-    refusal_ = allowance_.spend(1 + entry_.value.size() / kBytesPerStep);
-    valid_ = refusal_.ok();
+    Status spent = allowance_.spend(1 + entry_.value.size() / kBytesPerStep);
+    valid_ = spent.ok();
+    if (!valid_) refusal_ = std::move(spent);
   }
 
   const std::unique_ptr<Cursor> inner_;
@@ -80,6 +83,11 @@ bool Store::has_writes() const {
 // Not the transaction's, which may be lower: replies depend on it.
 std::size_t Store::commit_limit() const {
   return ashlar::commit_limit(transaction_.engine().memory_budget().total());
+}
+
+bool Store::has_spare_room(std::size_t bytes) const {
+  return transaction_.held_bytes() + bytes <= transaction_.commit_limit() / 4 &&
+         !transaction_.engine().is_out_of_space();
 }
 
 ExpiringReads& Store::expiring_reads() {
@@ -226,6 +234,19 @@ Result<bool> Store::read(std::string_view stored, std::string* value) {
   const std::size_t bytes = found.ok() && value != nullptr ? value->size() : 0;
   ASHLAR_TRY(allowance_.spend(kStepsPerLookup + bytes / kBytesPerStep));
   return found.ok();
+}
+
+Status Store::read_many(std::span<const std::string_view> keys, const VisitRecord& visit) {
+  if (is_local() && keys.size() > 1) transaction_.engine().prefetch(keys);
+  ReadAhead ahead(keys.size(), [&](std::size_t i) { probe_record(keys[i]); });
+  std::string value;
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    ahead.next();
+    ASHLAR_TRY_ASSIGN(const bool found, read(keys[i], &value));
+    ASHLAR_TRY_ASSIGN(const bool goes_on, visit(i, found ? &value : nullptr));
+    if (!goes_on) break;
+  }
+  return {};
 }
 
 Status Store::write(std::string_view stored, std::string_view value, uint64_t expires_at_ms) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -24,6 +25,7 @@ class TransactionState;
 
 namespace ashlar::redis {
 
+class ErasureCounts;
 class RankRequests;
 
 // What is stored under a key.
@@ -74,12 +76,17 @@ class Store {
   bool has_writes() const;
   // The bytes that one commit may write.
   std::size_t commit_limit() const;
+  // Whether optional writes of this size leave most of the commit free. Only for a local store.
+  bool has_spare_room(std::size_t bytes) const;
   // Calls change(), and undoes its writes if it fails.
   Status all_or_nothing(const std::function<Status()>& change);
 
   // Where to ask for a rank index. Null: none is built.
   RankRequests* rank_requests() const { return rank_requests_; }
   void set_rank_requests(RankRequests* requests) { rank_requests_ = requests; }
+  // Null: no collection is rewritten to leave its tombstones behind.
+  ErasureCounts* erasure_counts() const { return erasure_counts_; }
+  void set_erasure_counts(ErasureCounts* counts) { erasure_counts_ = counts; }
   // Whether new collections may exceed one commit (types/staging.h). Only for the writer's batch,
   // on a thread that may block.
   bool may_stage() {
@@ -139,8 +146,14 @@ class Store {
                       const VisitKey& visit);
 
   // --- Stored keys (base/key_space.h), for the records of collections ---
+  // Where a caller can build the key for its next call without an allocation.
+  std::string& record_key_buffer() { return record_key_buffer_; }
   // False if there is none. `value` may be null.
   Result<bool> read(std::string_view stored, std::string* value);
+  // Calls visit(position, value) for the keys in their order, until it returns false. The value is
+  // null for an absent key. The lookups wait for memory, and for the disk, together.
+  using VisitRecord = std::function<Result<bool>(std::size_t position, const std::string* value)>;
+  Status read_many(std::span<const std::string_view> keys, const VisitRecord& visit);
   //   kTooLarge  the transaction's writes no longer fit into one commit.
   Status write(std::string_view stored, std::string_view value, uint64_t expires_at_ms = 0);
   Status remove(std::string_view stored);
@@ -169,12 +182,14 @@ class Store {
   CollectionIds& ids_;
   StoreBackend* const backend_ = nullptr;
   RankRequests* rank_requests_ = nullptr;
+  ErasureCounts* erasure_counts_ = nullptr;
   bool may_stage_ = false;
   bool wanted_staging_ = false;
   uint64_t* first_deadline_ms_ = nullptr;
   OwnSlots own_slots_;
   Allowance allowance_;
   std::string key_buffer_;
+  std::string record_key_buffer_;
   uint64_t doubted_after_ms_ = UINT64_MAX;
   bool has_met_recent_expiry_ = false;
   Lookups lookups_;

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <string>
+#include <vector>
 
+#include "base/byte_arena.h"
 #include "base/try.h"
 #include "read/value_size_limit.h"
 #include "txn/transaction_state.h"
@@ -11,7 +13,7 @@ namespace ashlar::redis {
 namespace {
 
 // More chunks than this are read by a scan.
-constexpr uint64_t kMaximumChunkLookups = 16;
+constexpr uint64_t kMaximumChunkLookups = 64;
 constexpr uint64_t kRetiredChunksPerCall = 256;
 
 EntryRange chunk_range(Store& store, uint64_t id, uint64_t first = 0,
@@ -20,6 +22,24 @@ EntryRange chunk_range(Store& store, uint64_t id, uint64_t first = 0,
 }
 
 }  // namespace
+
+Result<ChunkedHead> write_chunks(Store& store, Key key, std::string_view whole) {
+  if (store.is_local()) {
+    ASHLAR_TRY_ASSIGN(const bool is_marked, store.read(kChunkedStringsKey, nullptr));
+    if (!is_marked) ASHLAR_TRY(store.write(kChunkedStringsKey, ""));
+  }
+  ChunkedHead head{.length = whole.size(), .id = store.new_collection_id(key)};
+  const std::string owner = static_cast<char>(key.database) + std::string(key.name);
+  ASHLAR_TRY(store.write(collection_prefix(kOwnerPrefix, head.id), owner));
+  for (uint64_t number = 0; number < head.chunk_end(); ++number) {
+    const std::string_view chunk =
+        without_trailing_zeros(whole.substr(number * kStringChunkBytes, kStringChunkBytes));
+    if (chunk.empty()) continue;
+    ASHLAR_TRY(store.write(chunk_key(head.id, number), chunk));
+    ++head.chunks;
+  }
+  return head;
+}
 
 Status read_chunks(Store& store, const ChunkedHead& head, uint64_t offset, std::span<char> part) {
   const uint64_t first = offset / kStringChunkBytes;
@@ -32,12 +52,13 @@ Status read_chunks(Store& store, const ChunkedHead& head, uint64_t offset, std::
     }
     return chunks.status();
   }
-  std::string chunk;
-  for (uint64_t number = first; number < end; ++number) {
-    ASHLAR_TRY_ASSIGN(const bool is_stored, store.read(chunk_key(head.id, number), &chunk));
-    if (is_stored) copy_from_chunk(number, chunk, offset, part);
-  }
-  return {};
+  ByteArena bytes;
+  std::vector<std::string_view> keys(end - std::min(first, end));
+  for (std::size_t i = 0; i < keys.size(); ++i) keys[i] = bytes.keep(chunk_key(head.id, first + i));
+  return store.read_many(keys, [&](std::size_t i, const std::string* chunk) {
+    if (chunk != nullptr) copy_from_chunk(first + i, *chunk, offset, part);
+    return true;
+  });
 }
 
 Status expand_chunked_head(Store& store, std::string* value) {

@@ -1,4 +1,4 @@
-// Reads, checks and removes the chunks of a string (base/chunked_string.h) through a Store.
+// Writes, reads, checks and removes the chunks of a string (base/chunked_string.h) through a Store.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +14,13 @@ namespace ashlar::redis {
 // A system key that exists once the database has had a chunked string.
 inline constexpr std::string_view kChunkedStringsKey{"\xff\xff\x1f", 3};
 
+// What is stored of a chunk.
+inline std::string_view without_trailing_zeros(std::string_view bytes) {
+  return bytes.substr(0, bytes.find_last_not_of('\0') + 1);
+}
+
+// Stores `whole` under a new id. The caller has checked the format version, and writes the head.
+Result<ChunkedHead> write_chunks(Store& store, Key key, std::string_view whole);
 // Copies the stored bytes from `offset` on into `part`, which the caller has filled with zeros.
 Status read_chunks(Store& store, const ChunkedHead& head, uint64_t offset, std::span<char> part);
 // Replaces the head in *value by the whole string.

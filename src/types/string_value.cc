@@ -20,10 +20,6 @@ void copy_string_part(std::string_view value, uint64_t offset, std::span<char> p
   if (offset < value.size()) value.copy(part.data(), part.size(), offset);
 }
 
-std::string_view without_trailing_zeros(std::string_view bytes) {
-  return bytes.substr(0, bytes.find_last_not_of('\0') + 1);
-}
-
 }  // namespace
 
 Result<StringValue> StringValue::open(Store& store, Key key) {
@@ -122,26 +118,9 @@ Status StringValue::choose_form(uint64_t new_size, uint64_t bytes) {
   ASHLAR_TRY(load_whole());
   if (new_size <= kMaximumPlainBytes || !fits_commit(size_ + written)) return {};
   ASHLAR_TRY_ASSIGN(const bool has_format, store_->try_format(kChunkedStringFormat));
-  return has_format ? split_into_chunks() : Status();
-}
-
-Status StringValue::split_into_chunks() {
-  if (store_->is_local()) {
-    ASHLAR_TRY_ASSIGN(const bool is_marked, store_->read(kChunkedStringsKey, nullptr));
-    if (!is_marked) ASHLAR_TRY(store_->write(kChunkedStringsKey, ""));
-  }
-  ChunkedHead head{.length = size_, .id = store_->new_collection_id(key_)};
-  const std::string owner = static_cast<char>(key_.database) + std::string(key_.name);
-  ASHLAR_TRY(store_->write(collection_prefix(kOwnerPrefix, head.id), owner));
-  const std::string whole = std::exchange(whole_, std::nullopt).value_or("");
-  for (uint64_t number = 0; number < head.chunk_end(); ++number) {
-    const std::string_view chunk = without_trailing_zeros(
-        std::string_view(whole).substr(number * kStringChunkBytes, kStringChunkBytes));
-    if (chunk.empty()) continue;
-    ASHLAR_TRY(store_->write(chunk_key(head.id, number), chunk));
-    ++head.chunks;
-  }
-  head_ = head;
+  if (!has_format) return {};
+  ASHLAR_TRY_ASSIGN(head_,
+                    write_chunks(*store_, key_, std::exchange(whole_, std::nullopt).value_or("")));
   return {};
 }
 

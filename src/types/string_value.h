@@ -56,7 +56,6 @@ class StringValue {
   bool fits_commit(uint64_t bytes) const;
   // Picks the form for a write of `bytes` that leaves the string with `new_size`.
   Status choose_form(uint64_t new_size, uint64_t bytes);
-  Status split_into_chunks();
   Status withdraw_head();
   Status write_in_chunk(uint64_t offset, std::string_view bytes);
 

@@ -136,6 +136,14 @@ ONE_BY_ONE = {
 }
 
 
+def test_the_chunks_of_a_renewed_string_are_read_together(disk, server):
+    client, value = server.connect(), os.urandom(60_000)
+    for command in ["SET", "k", value, "EX", 1000], ["EXPIRE", "k", 2000], ["ASH.COMPACT"]:
+        send(client, command)
+    replies, rounds = run_in_rounds(disk, client, [["GET", "k"]], lambda: None)
+    assert replies == [value] and 0 < rounds < 12
+
+
 @pytest.mark.parametrize("name", [*TOGETHER, *ONE_BY_ONE])
 def test_other_writers_go_on_during_each_read(disk, server, name):
     commands, expected = {**TOGETHER, **ONE_BY_ONE}[name]

@@ -3,29 +3,19 @@
 #include <algorithm>
 #include <utility>
 
+#include "document/json_places.h"
 #include "document/json_reader.h"
 #include "document/json_text.h"
+#include "types/string_rewrites.h"
 
 namespace ashlar::redis::json_commands {
 namespace {
 
 // A member takes 80 bytes, in a vector with spare capacity.
 constexpr std::size_t kMemoryPerValue = 128;
-constexpr std::size_t kCheckedBytesPerStep = 32;
+constexpr std::size_t kCheckedBytesPerStep = 64;
 // A walk over a parsed value passes about this much of its memory in one step.
 constexpr std::size_t kWalkedBytesPerStep = 256;
-
-int depth_of(const JsonValue& value) {
-  int inner = 0;
-  if (value.is_array()) {
-    for (const JsonValue& element : value.as_array()) inner = std::max(inner, depth_of(element));
-  } else if (value.is_object()) {
-    for (const auto& member : value.as_object()) inner = std::max(inner, depth_of(member.value));
-  } else {
-    return 0;
-  }
-  return inner + 1;
-}
 
 Status check_text(std::string_view text, Budget* budget) {
   ASHLAR_TRY(budget->spend(text.size() / kCheckedBytesPerStep));
@@ -129,9 +119,38 @@ Status Document::parse(const Path& path) {
   return {};
 }
 
+Result<bool> Document::parse_member(const WantedParts::Node& wanted) {
+  if (wanted.whole) return false;
+  ASHLAR_TRY(budget_->spend(text().size() / kCheckedBytesPerStep));
+  const Result<LocatedMember> located = locate_member(text(), wanted);
+  if (!located.ok()) return about_stored_text(located.status());
+  if (located->value.empty()) return false;
+  located_ = *located;
+  member_ = &root_;
+  for (const WantedParts::Node* node = &wanted; !node->whole;) {
+    node = &node->members.front();
+    *member_ = JsonValue::object();
+    member_ = &member_->as_object().emplace_back(JsonValue::Member{node->name, {}}).value;
+  }
+  ASHLAR_TRY_ASSIGN(*member_, parse_text(located_.value, {}, budget_));
+  return true;
+}
+
 Result<Matches> Document::find(const Path& path) {
-  ASHLAR_TRY(parse(path));
+  ASHLAR_TRY_ASSIGN(const bool has_member, parse_member(path.wanted_parts()));
+  if (!has_member) ASHLAR_TRY(parse(path));
   return path.select(&root_, budget_);
+}
+
+std::string Document::changed_text() const {
+  if (member_ == nullptr) return to_json(root_, KeptSpelling::kAll);
+  const std::string value = to_json(*member_, KeptSpelling::kAll);
+  const auto begin = static_cast<std::size_t>(located_.value.data() - text().data());
+  std::string json;
+  json.reserve(text().size() - located_.value.size() + value.size());
+  json.append(text(), 0, begin).append(value).append(text(), begin + located_.value.size());
+  if (located_.has_blanks) return to_json(JsonValue::unparsed(json), KeptSpelling::kAll);
+  return json;
 }
 
 Status Document::save() {
@@ -139,9 +158,9 @@ Status Document::save() {
     return command_error(ErrorKind::kTooLarge, "the document would be nested deeper than " +
                                                    std::to_string(kMaximumJsonDepth));
   }
-  const std::string json = to_json(root_, KeptSpelling::kAll);
+  const std::string json = changed_text();
   ASHLAR_TRY(budget_->allocate(json.size()));
-  return replace(json);
+  return put_edited_string(store_, key_, object_, json);
 }
 
 Status Document::replace(std::string_view json) {

@@ -7,6 +7,7 @@
 
 #include "commands/core/call.h"
 #include "commands/data/json_selection.h"
+#include "document/json_reader.h"
 
 namespace ashlar::redis::json_commands {
 
@@ -45,7 +46,8 @@ class Document {
   Status check() const;
   // Parses what the path may select, by default everything. The rest is only checked.
   Status parse(const Path& path = {});
-  // Parses what the path may select, and selects.
+  // Parses what the path may select, and selects. If the path begins with the names of an existing
+  // member, root() has only that member and its parents, and only the member's value may change.
   Result<Matches> find(const Path& path);
   JsonValue* root() { return &root_; }
 
@@ -54,11 +56,17 @@ class Document {
   Status replace(std::string_view json);
 
  private:
+  // False if the document has no such member.
+  Result<bool> parse_member(const WantedParts::Node& wanted);
+  std::string changed_text() const;
+
   Store& store_;
   const Key key_;
   Budget* const budget_;
   Object object_;
   JsonValue root_;
+  JsonValue* member_ = nullptr;  // in root_, after parse_member()
+  LocatedMember located_;
 };
 
 // Gives back what was charged during its life, for commands that take one key after another.

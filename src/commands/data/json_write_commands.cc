@@ -113,13 +113,15 @@ Status set_many(Call& call) {
   return {};
 }
 
-Result<std::size_t> delete_selected(const Call& call, Document* document, const Path& path) {
+Result<std::size_t> delete_selected(const Call& call, Document* document, const Path& path,
+                                    Budget* budget) {
   if (path.is_root()) {
     ASHLAR_TRY(document->check());
     ASHLAR_TRY(call.store.erase(call.key(1)));
     return 1;
   }
-  ASHLAR_TRY_ASSIGN(const Matches matches, document->find(path));
+  ASHLAR_TRY(document->parse(path));
+  ASHLAR_TRY_ASSIGN(const Matches matches, path.select(document->root(), budget));
   const Matches removed = outermost(document->root(), matches);
   if (removed.empty()) return 0;
   remove_matches(document->root(), removed);
@@ -135,7 +137,7 @@ Status delete_values(Call& call) {
   ASHLAR_TRY_ASSIGN(const bool exists, document.load());
   std::size_t count = 0;
   if (exists) {
-    ASHLAR_TRY_ASSIGN(count, delete_selected(call, &document, path));
+    ASHLAR_TRY_ASSIGN(count, delete_selected(call, &document, path, &budget));
   }
   call.reply.integer(static_cast<int64_t>(count));
   if (count > 0) notify(call, kDocumentEvent, "json.del");

@@ -6,6 +6,7 @@
 #include "commands/core/key_events.h"
 #include "commands/data/deadlines.h"
 #include "commands/data/key_commands.h"
+#include "types/string_rewrites.h"
 
 namespace ashlar::redis::key_commands {
 namespace {
@@ -60,8 +61,7 @@ Status expire(Call& call) {
   const bool has_passed = std::cmp_less_equal(at_ms, call.store.now_ms());
   notify(call, kGenericEvent, has_passed ? "del" : "expire");
   if (has_passed) return call.store.erase(call.key(1));
-  object.expires_at_ms = at_ms;
-  return call.store.put(call.key(1), object);
+  return put_with_expiry(call.store, call.key(1), &object, at_ms);
 }
 
 Status persist(Call& call) {

@@ -10,6 +10,7 @@
 #include "commands/data/families.h"
 #include "commands/data/string_values.h"
 #include "resp/numbers.h"
+#include "types/string_rewrites.h"
 
 namespace ashlar::redis::string_commands {
 namespace {
@@ -196,7 +197,10 @@ Status getex(Call& call) {
     return call.store.erase(call.key(1));
   }
   notify(call, kGenericEvent, options.format ? "expire" : "persist");
-  return call.store.put_string(call.key(1), object->value, deadline_ms);
+  if (object->value.size() > kStringChunkBytes) {
+    ASHLAR_TRY(call.store.load_entry(call.key(1), object.get()));  // it may have a head
+  }
+  return put_with_expiry(call.store, call.key(1), object.get(), deadline_ms);
 }
 
 Status put_pairs(const Call& call) {

@@ -105,6 +105,7 @@ Venue::Venue(Shard& of, Place at, bool may_write)
       begun_ns(steady_ns()),
       now_ns(begun_ns) {
   store.set_rank_requests(&of.rank_requests);
+  if (is_batch) store.set_erasure_counts(&of.erasure_counts);
   if (is_batch && place == Place::kWriter) store.allow_staging();
 }
 

@@ -14,6 +14,7 @@
 #include "server/state/batch_partner.h"
 #include "server/state/proposer.h"
 #include "types/collection_ids.h"
+#include "types/erasure_counts.h"
 #include "types/rank_requests.h"
 
 namespace ashlar::redis {
@@ -73,6 +74,7 @@ class Shard {
 
   CollectionIds ids{1};
   RankRequests rank_requests;
+  ErasureCounts erasure_counts;
   // These four are constant once clients are served.
   std::shared_ptr<Writer> writer;
   Proposer* proposer = nullptr;     // in a cluster; valid until the writer has stopped

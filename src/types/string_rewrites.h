@@ -1,0 +1,23 @@
+// Stores a string of which little has changed, without writing all its bytes again.
+//
+// Both functions split a large string into chunks (base/chunked_string.h). They do not where its
+// readers would have to assemble it after each change: under an index, in a cluster, and in a
+// database that may have a change feed.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "ashlar/status.h"
+#include "types/store.h"
+
+namespace ashlar::redis {
+
+// Gives the key another expiry time, 0 meaning none. `entry`, of any type, is from
+// Store::load_entry(). A string is split when its expiry time is postponed, as a session's is.
+Status put_with_expiry(Store& store, Key key, Object* entry, uint64_t expires_at_ms);
+
+// Replaces the string `old`, which is from Store::load(), and keeps its expiry time.
+Status put_edited_string(Store& store, Key key, const Object& old, std::string_view value);
+
+}  // namespace ashlar::redis
