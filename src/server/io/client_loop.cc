@@ -14,13 +14,17 @@ namespace {
 constexpr std::chrono::seconds kTickInterval{1};
 
 thread_local const ClientLoop* current_loop = nullptr;
+// It reads its mail next, so it needs no other turn for that.
+thread_local const ClientLoop* submitting_loop = nullptr;
 
 }  // namespace
 
 ClientLoop::ClientLoop(const Parts& parts, std::size_t number)
     : parts_(parts),
       number_(number),
-      mailbox_([this] { events_.post([this] { read_mail(); }); }),
+      mailbox_([this] {
+        if (submitting_loop != this) events_.post([this] { read_mail(); });
+      }),
       context_{parts.server,
                events_,
                parts.executor,
@@ -126,6 +130,7 @@ void ClientLoop::dispatch(const ClientPointer& client) {
 void ClientLoop::submit_writes() {
   // With several loops, the writer's thread gathers their clients into one sync.
   const bool is_alone = connections_.size() == 1 && parts_.server.clients.size() == 1;
+  submitting_loop = this;
   while (!writes_.empty()) {
     const std::shared_ptr<Shard> shard = writes_.front()->shard;
     std::vector<ClientPointer> rest;
@@ -136,6 +141,7 @@ void ClientLoop::submit_writes() {
     shard->writer->submit(&writes_, is_alone);
     if (!rest.empty()) writes_.swap(rest);
   }
+  submitting_loop = nullptr;
   read_mail();  // this thread may have run the batch
 }
 

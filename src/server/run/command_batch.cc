@@ -13,6 +13,7 @@ constexpr uint64_t kBatchNs = 4'000'000;
 constexpr std::size_t kBatchBytes = std::size_t{1} << 20;
 // The rest of a commit's limit is left for the batch's last command.
 constexpr std::size_t kBatchShareOfCommit = 8;
+constexpr std::size_t kShortPipeline = 4;  // requests
 
 class ProposingRelay final : public CommitRelay {
  public:
@@ -53,7 +54,7 @@ CommandBatch::CommandBatch(Executor* executor, Shard* shard, WriterState* state,
       state_(*state),
       venue_(*shard, place, true),
       most_requests_(most_requests),
-      most_bytes_(std::min(place == Place::kWriter ? kBatchBytes : kLoopBatchBytes,
+      most_bytes_(std::min(place == Place::kWriter ? kBatchBytes : kMaximumLoopBatchBytes,
                            venue_.transaction.commit_limit() / kBatchShareOfCommit)),
       number_(++state->batch_count) {}
 
@@ -63,7 +64,10 @@ bool CommandBatch::is_full() const {
 }
 
 bool CommandBatch::has_much_data() const {
-  return venue_.transaction.held_bytes() + venue_.effects.bytes + reply_bytes_ > most_bytes_;
+  const std::size_t bytes = venue_.transaction.held_bytes() + venue_.effects.bytes + reply_bytes_;
+  if (venue_.place == Place::kWriter || bytes <= kLoopBatchBytes) return bytes > most_bytes_;
+  return bytes > most_bytes_ || venue_.shard.proposer != nullptr ||
+         request_count_ > kShortPipeline * participants_.size();
 }
 
 void CommandBatch::join(const ClientPointer& client) {

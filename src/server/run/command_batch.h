@@ -19,8 +19,10 @@ namespace ashlar::redis {
 // Threads:   the writer.
 class CommandBatch {
  public:
-  // An event loop's batch is full at this size.
+  // An event loop's batch of pipelines is full at this size, so that the writer's thread works
+  // while the loop parses more. For short requests the hand-over costs more than it saves.
   static constexpr std::size_t kLoopBatchBytes = std::size_t{16} << 10;
+  static constexpr std::size_t kMaximumLoopBatchBytes = std::size_t{64} << 10;
 
   CommandBatch(Executor* executor, Shard* shard, WriterState* state, Place place,
                std::size_t most_requests);

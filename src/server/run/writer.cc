@@ -89,7 +89,9 @@ bool Writer::may_run_inline(bool may_sync) const {
           : server_.settings.durability == Durability::kProcess;
   return is_quick && state_.waiters.empty() && single_requests_ == 0 && state_.unsettled.ok() &&
          server_.tunables.sync_replicas == 0 && !shard_.is_closed() &&
-         !shard_.engine().may_stall_writer(CommandBatch::kLoopBatchBytes);
+         !shard_.engine().may_stall_writer(shard_.proposer != nullptr
+                                               ? CommandBatch::kLoopBatchBytes
+                                               : CommandBatch::kMaximumLoopBatchBytes);
 }
 
 bool Writer::delay_batch() {
