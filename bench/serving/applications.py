@@ -16,7 +16,7 @@ from serving.report import print_table, progress
 from serving.wire import Answer, Connection
 
 NAMES = ["bullmq", *WORKLOADS]
-CHURN_UNITS = 30_000
+CHURN_UNITS = 200_000
 UNITS_PER_PIPELINE = 100
 # A slice has this many units for each of --seconds.
 UNITS_PER_SECOND = 100 * CONNECTIONS
