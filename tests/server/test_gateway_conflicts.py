@@ -7,6 +7,7 @@ import pytest
 
 from gateways import gateways, shared_cluster  # noqa: F401
 from replicas import send
+from servers import wait_until
 
 INDEX = "ASH.INDEX", "CREATE", "room", "FIELD", "room"
 FIND = ["ASH.FIND", "room = 10"]
@@ -58,6 +59,16 @@ def test_a_phantom_is_found_after_the_index_is_replaced(nodes):
     client, other = nodes[0].gateway(), nodes[1].gateway()
     send(client, ["ASH.BEGIN"], ["ASH.FIND", "b:", "room = 1", "PLAN", "index room"], ["INCR", "a"])
     send(other, ["ASH.INDEX", "DROP", "room"], ["SET", "b:1", '{"room": 1}'], INDEX)
+    assert client("ASH.COMMIT").startswith("TXCONFLICT")
+
+
+@pytest.mark.parametrize("query", [["ASH.COUNT", "b:", "room = 1"],
+                                   ["ASH.FIND", "b:", "room = 1", "KEYSONLY"]])
+def test_a_key_that_only_the_index_has_shown_does_not_return_after_its_expiry(nodes, query):
+    client, other = nodes[0].gateway(), nodes[1].gateway()
+    send(client, ["SET", "b:1", '{"room": 1}', "PX", 3000], ["ASH.BEGIN"],
+         [*query, "PLAN", "index room"], ["SET", "b:1", '{"room": 1}'])
+    wait_until(lambda: other("EXISTS", "b:1") == 0)
     assert client("ASH.COMMIT").startswith("TXCONFLICT")
 
 

@@ -167,6 +167,8 @@ Result<const Cut*> CutAccess::cut_for_query(std::string_view prefix) {
 }
 
 Status CutAccess::note_query(std::string_view prefix, QueryReads* reads) {
+  if (records_reads_ && queried_prefixes_.emplace(prefix).second)
+    read_bytes_ += kBytesPerRecordedRead + prefix.size();
   for (auto& [shard, ranges] : reads->ranges) {
     if (reads->untraced.contains(shard) || read_bytes_ > QueryReads::kMaximumBytes) {
       ranges.clear();

@@ -120,6 +120,8 @@ class CutAccess : public ShardAccess {
   const Cut& cut() const { return *cut_; }
   const ByShard<Reads>& reads() const { return reads_; }
   const std::vector<Scan>& scans() const { return scans_; }
+  // A query that an index answers has read documents under its prefix that reads() does not name.
+  const std::set<std::string>& queried_prefixes() const { return queried_prefixes_; }
   // Those that a commit needs for what was read and written.
   const LockSet& claimed() const { return claimed_; }
   std::size_t memory_bytes() const { return read_bytes_; }
@@ -148,6 +150,7 @@ class CutAccess : public ShardAccess {
   const bool records_reads_;
   ByShard<Reads> reads_;
   std::vector<Scan> scans_;
+  std::set<std::string> queried_prefixes_;
   LockSet claimed_{LockMode::kExclusive};
   std::size_t read_bytes_ = 0;
 };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/head_mark.h"
+#include "base/key_prefix.h"
 #include "base/mutants.h"
 #include "base/try.h"
 #include "cluster/commit/branch_reads.h"
@@ -89,7 +90,13 @@ int GatewayTransaction::choose_anchor() const {
 // Ranges and queries do not record deadlines, which check_cut() needs for the keys written there,
 // and for the rows of partial scans.
 Status GatewayTransaction::fetch_scanned_deadlines() {
+  std::vector<StoredRange> queried;
+  for (const std::string& prefix : access_->queried_prefixes()) {
+    std::ranges::move(redis::stored_ranges_of(0, prefix, end_of_prefix(prefix)),
+                      std::back_inserter(queried));
+  }
   KeyRanges scanned;
+  for (const StoredRange& range : queried) scanned.add(range.from, range.to);
   for (const auto& [scan, slots] : access_->scans()) scanned.add(scan->from, scan->to);
   for (const auto& [shard, reads] : access_->reads()) {
     for (const KeyRange& range : reads.ranges) scanned.add(range.from, range.to);
