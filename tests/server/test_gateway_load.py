@@ -2,6 +2,7 @@
 import contextlib
 import os
 import socket
+import time
 
 import pytest
 
@@ -101,12 +102,23 @@ def test_a_duplicate_in_a_batch_fails_alone(cluster, node):
     send(node.gateway(), ["ASH.INDEX", "DROP", "n"])
 
 
+def test_a_pop_does_not_share_the_transaction_of_a_push(cluster, node):
+    hot, held, queue = cluster.keys[:3]
+    batched = metric(cluster, "gateway_batched_requests_total")
+    with locked(node, [hot, held]):
+        queue_up(cluster, [["INCR", hot], ["RPUSH", queue, "job"]])
+        [popper] = queue_up(cluster, [["INCR", hot], ["LPOP", queue]])
+    assert [popper.read(), popper.read()] == [2, b"job"]
+    assert metric(cluster, "gateway_batched_requests_total") == batched
+
+
 def test_a_backlog_drops_all_requests_of_closed_connections(cluster, node):
     hot, held, other, later = cluster.keys[:4]
     goal = metric(cluster, "gateway_dropped_requests_total") + 49
     with locked(node, [hot, held]):
         staying, half_closed, *leaving = queue_up(
             cluster, *[[["INCR", hot], ["INCR", other], ["PING"], ["INCR", later]]] * 50)
+        queue_up(cluster, *[[["EXISTS", hot, other]]] * 16)
         half_closed.socket.shutdown(socket.SHUT_WR)
         for client in leaving:
             client.close()
@@ -114,7 +126,7 @@ def test_a_backlog_drops_all_requests_of_closed_connections(cluster, node):
     assert half_closed.read().startswith("TRYAGAIN")
     assert [staying.read() for _ in range(4)] == [1, 1, "PONG", 1]
     assert staying("MGET", hot, other, later) == [b"1"] * 3
-    assert metric(cluster, "gateway_queued_requests") == 0
+    wait_until(lambda: metric(cluster, "gateway_queued_requests") == 0)
 
 
 def test_a_write_before_a_close_runs_without_a_backlog(cluster, node):
@@ -124,8 +136,9 @@ def test_a_write_before_a_close_runs_without_a_backlog(cluster, node):
     client.close()
     wait_until(lambda: reader("GET", held) == b"1")
     with locked(node, [hot, held]):
-        [client] = queue_up(cluster, [["MSET", hot, 2, held, 2]])
+        client, _ = queue_up(cluster, [["MSET", hot, 2, held, 2]], [["MGET", hot, held]])
         client.socket.shutdown(socket.SHUT_WR)
+        time.sleep(1.3)  # after which a backlog would drop it
     assert client.read() == "OK" and reader("GET", held) == b"2"
 
 

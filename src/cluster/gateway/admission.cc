@@ -99,12 +99,16 @@ AdmissionQueue::Batch AdmissionQueue::start_batch(Ticket first, uint64_t now_ns)
     if (all.slots.size() + demand.slots.size() > kMaximumBatchSlots ||
         all.bytes + demand.bytes > kMaximumBatchBytes)
       break;
-    if (batch.size() >= demand.batch_units || ahead.conflicts_with(demand) ||
-        (!demand.writes && !own.conflicts_with(demand))) {
+    const auto is_unused = [&used = demand.shards](int shard) {
+      return !std::ranges::binary_search(used, shard);
+    };
+    if (batch.size() >= demand.batch_units || std::ranges::all_of(all.shards, is_unused) ||
+        ahead.conflicts_with(demand) || (!demand.writes && !own.conflicts_with(demand))) {
       if (!may_be_passed(demand, now_ns)) ahead.add(demand);
       continue;
     }
     own.add(demand);
+    std::erase_if(all.shards, is_unused);  // [ADMIT-4]
     all.slots.insert(all.slots.end(), demand.slots.begin(), demand.slots.end());
     all.bytes += demand.bytes;
     all.batch_units = std::min(all.batch_units, demand.batch_units);

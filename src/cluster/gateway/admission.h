@@ -22,6 +22,8 @@ namespace ashlar::cluster {
 //           for no limit, and younger units pass those that wait for it. If a unit was already
 //           waiting when the batch began, the batch must first run as long as that wait. So a
 //           series of slow batches starves no unit.
+// [ADMIT-4] The units of a batch have a shard in common, which becomes its home. A home that fails
+//           during the commit thus keeps no key of a unit locked that did not need that shard.
 //
 // It has no thread or clock.
 //
@@ -44,6 +46,7 @@ class AdmissionQueue {
     std::size_t batch_units = 1;  // the size of the largest batch that it may be in
     std::size_t bytes = 0;
     uint64_t arrival_ns = 0;
+    std::vector<int> shards{0};  // of its slots, ascending
   };
 
   // A small batch keeps its slots a little longer than it has run, so that the clients that it has
@@ -91,7 +94,7 @@ class AdmissionQueue {
 // Whether a request that has not begun is in a backlog, where it is dropped if its client has left.
 // `waiting_requests` includes the request itself.
 constexpr bool is_in_backlog(uint64_t waited_ns, uint64_t waiting_requests) {
-  return waited_ns >= 1'000'000'000 && waiting_requests > 1;
+  return waited_ns >= 1'000'000'000 && waiting_requests >= 16;
 }
 
 }  // namespace ashlar::cluster

@@ -167,10 +167,21 @@ TEST_F(Admission, RandomUnitsAllRunAndConflictingOnesInOrder) {
   EXPECT_TRUE(unfinished.empty());
 }
 
+TEST_F(Admission, TheUnitsOfABatchHaveAShardInCommon) {
+  EXPECT_TRUE(arrive(script({1, 2, 3, 4})));
+  LockId slot = 0;
+  for (const std::vector<int>& shards : {std::vector{1, 2}, {2, 3}, {1, 3}, {2, 4}}) {
+    Queue::Demand demand = write({++slot});
+    demand.shards = shards;
+    EXPECT_FALSE(arrive(demand));
+  }
+  EXPECT_EQ(finish(1), (Batches{{2, 3, 5}, {4}}));
+}
+
 TEST(Backlog, NeedsALongWaitAndOtherRequests) {
   EXPECT_FALSE(is_in_backlog(100'000'000, 1000));
-  EXPECT_FALSE(is_in_backlog(10'000'000'000, 1));
-  EXPECT_TRUE(is_in_backlog(1'000'000'000, 2));
+  EXPECT_FALSE(is_in_backlog(10'000'000'000, 15));
+  EXPECT_TRUE(is_in_backlog(1'000'000'000, 16));
 }
 
 }  // namespace ashlar::cluster::admission_test

@@ -52,10 +52,11 @@ void Gateway::Errand::enqueue() {
     });
   }
   const std::optional<std::size_t> bytes = unit_.bytes_in_batch(*client_);
+  std::vector<int> shards = unit_.shards(*topology());
   const Locked lock(gateway_.queue_mutex_);
   if (ticket_ == 0) ticket_ = ++gateway_.last_ticket_;
   gateway_.queue_.add(ticket_, {unit_.slots.ids, unit_.writes(), bytes ? batch_units_ : 1,
-                                bytes.value_or(0), arrival_ns_});
+                                bytes.value_or(0), arrival_ns_, std::move(shards)});
   gateway_.queued_.emplace(ticket_, shared_from_this());
   gateway_.admit(loop_);
 }

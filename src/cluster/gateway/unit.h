@@ -33,6 +33,8 @@ struct Unit {
   // The size of its arguments. Nullopt if it must not share a transaction with other clients'
   // units.
   std::optional<std::size_t> bytes_in_batch(const redis::Client& client) const;
+  // The first slots of the shards that have its slots, ascending.
+  std::vector<int> shards(const Topology& topology) const;
   // Null unless that shard can run it alone.
   const ShardView* only_shard(const Topology& topology) const;
   // Whether each shard that it is known to need has a leader.

@@ -27,7 +27,7 @@ class UnitRunner::Group {
       job.locks.merge(own.locks);
       std::ranges::move(own.keys, std::back_inserter(job.keys));
     }
-    if (deferral != nullptr) choose_hot_anchor(&job);
+    if (deferral != nullptr) choose_anchor(&job);
     std::ranges::sort(job.keys);
     job.keys.erase(std::ranges::unique(job.keys).begin(), job.keys.end());
     job.body = [this, held = job.locks](LockedAccess& access, SpanWork* work) {
@@ -79,16 +79,25 @@ class UnitRunner::Group {
     }
   }
 
-  // The anchor's shard is the home, whose locks end one round before the others.
-  void choose_hot_anchor(SpanJob* job) const {
+  // The anchor's shard is the home, whose locks end one round before the others. So a hot slot
+  // is best, if all members use its shard [ADMIT-4].
+  void choose_anchor(SpanJob* job) const {
+    const auto topology = runner_.view_.context.directory.topology();
+    std::vector<int> common = members_.front().unit.shards(*topology);
+    for (const Member& member : members_) {
+      const std::vector<int> used = member.unit.shards(*topology);
+      std::erase_if(common, [&](int shard) { return !std::ranges::binary_search(used, shard); });
+    }
     for (const LockId slot : members_.front().unit.slots.ids) {
+      const ShardView* const shard = topology->of_slot(static_cast<int>(slot));
+      if (shard == nullptr || !std::ranges::binary_search(common, shard->shape.slots.first))
+        continue;
       const std::size_t users = std::ranges::count_if(members_, [slot](const Member& member) {
         return std::ranges::binary_search(member.unit.slots.ids, slot);
       });
-      if (2 * users <= members_.size()) continue;
       job->anchor = static_cast<int>(slot);
-      job->has_hot_anchor = true;
-      return;
+      job->has_hot_anchor = 2 * users > members_.size();
+      if (job->has_hot_anchor) return;
     }
   }
 
