@@ -289,7 +289,8 @@ TEST(ChurnPowerCuts, LeaveOneWholeRound) {
     });
     const RunningServer server(&sim);
     ServerClient client(server.port());
-    client.pipeline({{"SET", "session", pad, "EXAT", std::to_string(kDeadline)},
+    client.pipeline({{"CONFIG", "SET", "chunk-strings", "yes"},
+                     {"SET", "session", pad, "EXAT", std::to_string(kDeadline)},
                      {"SET", "document", document(0)},
                      with_members({"SADD", "room"}, 0)});
     acknowledged.push_back(sim.operation_count());

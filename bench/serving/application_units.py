@@ -14,6 +14,7 @@ class Workload:
     """Two objects with equal `has_json` give the same commands."""
 
     keeps_snapshot = False  # Ashlar has a read-only transaction open meanwhile
+    chunks_strings = False  # a setting of Ashlar that is off by default
     has_equal_replies = True
 
     def __init__(self, has_json: bool) -> None:
@@ -161,7 +162,16 @@ class PresenceBesideSnapshot(Presence):
     keeps_snapshot = True
 
 
+class ChunkedSessions(Sessions):
+    chunks_strings = True
+
+
+class ChunkedJsonFields(JsonFields):
+    chunks_strings = True
+
+
 WORKLOADS: dict[str, type[Workload]] = {
     "rate-limiter": RateLimiter, "leaderboard": Leaderboard, "timelines": Timelines,
     "streams": Streams, "sessions": Sessions, "cache": Cache, "json-fields": JsonFields,
-    "presence": Presence, "presence-snapshot": PresenceBesideSnapshot}
+    "presence": Presence, "presence-snapshot": PresenceBesideSnapshot,
+    "sessions-chunked": ChunkedSessions, "json-fields-chunked": ChunkedJsonFields}

@@ -85,6 +85,8 @@ def prepare_units(engine: Engine, name: str, stack: contextlib.ExitStack) -> tup
     links = [stack.enter_context(Connection(engine.port)) for _ in range(CONNECTIONS)]
     if workload.keeps_snapshot and engine.title == "Ashlar":
         stack.enter_context(Connection(engine.port))("ASH.BEGIN", "READONLY")
+    if workload.chunks_strings and engine.title == "Ashlar":
+        engine.ask("CONFIG", "SET", "chunk-strings", "yes")
     churned = churn(engine, links[0], workload)
 
     def run_slice() -> tuple[int, bytes]:
@@ -149,10 +151,12 @@ def run(setup: Setup, durability: str, names: list[str]) -> None:
         rows = {name: {kind: getattr(cost, figure) for kind, cost in by_engine.items()}
                 for name, by_engine in costs.items()}
         ratios = {name: max(row["ashlar"], 1) / max(row["valkey"], 1) for name, row in rows.items()}
+        counted = [ratio for name, ratio in ratios.items()
+                   if not name.endswith("-chunked") or name.removesuffix("-chunked") not in names]
         print_table(
             f"{title} for a unit, durability {durability}",
             ["workload", *map(str.title, setup.programs), "÷ Valkey"],
             [*([name, *(f"{row[kind]:,.0f}" if kind in row else "–" for kind in setup.programs),
                 f"{ratios[name]:.2f}"] for name, row in rows.items()),
              ["geometric mean", *[""] * len(setup.programs),
-              f"{statistics.geometric_mean(ratios.values()):.2f}"]])
+              f"{statistics.geometric_mean(counted):.2f}"]])

@@ -178,7 +178,6 @@ class Engine {
   LogBacklog& backlog() const { return log_.backlog(); }
   void set_log_retention(uint64_t bytes) { log_.set_backlog_limit(bytes); }
   ExpiryClock& clock() const { return context_.clock; }
-  uint64_t database_id() const { return versions_.database_id(); }
   bool has_history() const { return versions_.has_history(); }
   History history() const { return versions_.history(); }
   // Begins the first epoch, and with it the backlog, unless there is one.

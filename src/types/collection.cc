@@ -395,6 +395,7 @@ Status Collection::leave_tombstones_if_due() {
     }
     ASHLAR_TRY(range.status());
   }
+  counts->note_move();
   head_->id = store_->new_collection_id(key_);
   for (auto& [stored, value] : live) {
     ASHLAR_TRY(store_->remove(stored));

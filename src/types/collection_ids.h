@@ -31,6 +31,7 @@ class CollectionIds {
   explicit CollectionIds(uint64_t first) : next_(first) {}
   // While no transaction that takes ids can commit.
   void restart_at(uint64_t first) { next_ = first; }
+  uint64_t peek() const { return next_.load(std::memory_order_relaxed); }
   uint64_t take() { return next_.fetch_add(1, std::memory_order_relaxed); }
 
  private:

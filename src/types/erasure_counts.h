@@ -13,8 +13,11 @@ namespace ashlar::redis {
 class ErasureCounts {
  public:
   uint32_t& of(uint64_t collection_id) { return counts_[collection_id % counts_.size()]; }
+  void note_move() { ++moves_; }
+  uint64_t moves() const { return moves_; }
 
  private:
+  uint64_t moves_ = 0;
   std::array<uint32_t, 4096> counts_{};
 };
 

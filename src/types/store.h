@@ -87,6 +87,9 @@ class Store {
   // Null: no collection is rewritten to leave its tombstones behind.
   ErasureCounts* erasure_counts() const { return erasure_counts_; }
   void set_erasure_counts(ErasureCounts* counts) { erasure_counts_ = counts; }
+  // See types/string_rewrites.h. Only for a local store.
+  bool prefers_chunks() const { return prefers_chunks_; }
+  void set_prefers_chunks(bool prefers) { prefers_chunks_ = prefers; }
   // Whether new collections may exceed one commit (types/staging.h). Only for the writer's batch,
   // on a thread that may block.
   bool may_stage() {
@@ -183,6 +186,7 @@ class Store {
   StoreBackend* const backend_ = nullptr;
   RankRequests* rank_requests_ = nullptr;
   ErasureCounts* erasure_counts_ = nullptr;
+  bool prefers_chunks_ = false;
   bool may_stage_ = false;
   bool wanted_staging_ = false;
   uint64_t* first_deadline_ms_ = nullptr;

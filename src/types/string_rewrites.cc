@@ -1,6 +1,5 @@
 #include "types/string_rewrites.h"
 
-#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -10,7 +9,6 @@
 #include "txn/transaction_state.h"
 #include "types/string_chunks.h"
 #include "types/string_value.h"
-#include "version/database_id.h"
 
 namespace ashlar::redis {
 namespace {
@@ -22,13 +20,9 @@ constexpr std::size_t kStringBytesPerEditedByte = 8;
 constexpr std::size_t kComparedBlockBytes = 64;
 
 bool chunks_pay(Store& store, Key key, std::size_t bytes) {
-  if (!store.is_local() || bytes >= kHugeValueBytes || !store.has_spare_room(bytes)) return false;
+  if (!store.prefers_chunks() || bytes >= kHugeValueBytes || !store.has_spare_room(bytes))
+    return false;
   const TransactionState& transaction = store.transaction();
-  const Engine& engine = transaction.engine();
-  if (engine.has_history() || engine.relay() != nullptr) return false;
-  // The release that created the database must still be able to open it.
-  const uint64_t format = std::max(engine.format_version(), creator_format(engine.database_id()));
-  if (format < kChunkedStringFormat) return false;
   std::string buffer;
   const std::string_view stored = stored_key(key, &buffer);
   const WriteSet::Write* const own = transaction.writes().find(stored);

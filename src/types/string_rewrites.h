@@ -1,8 +1,7 @@
 // Stores a string of which little has changed, without writing all its bytes again.
 //
-// Both functions split a large string into chunks (base/chunked_string.h). They do not where its
-// readers would have to assemble it after each change: under an index, in a cluster, and in a
-// database that may have a change feed.
+// If the store prefers chunks (base/chunked_string.h), both functions split a large string. They do
+// not under an index, which would have to assemble it after each change.
 #pragma once
 
 #include <cstdint>

@@ -12,6 +12,11 @@ from test_changes import Feed
 LATER_MS = 4_000_000_000_000
 
 
+@pytest.fixture
+def server(start_server):
+    return start_server("--chunk-strings", "yes")
+
+
 def bytes_written(client, commands):
     """Keys and values, on average, if each command has a commit of its own."""
     def total():
@@ -47,6 +52,25 @@ def test_a_renewal_does_not_write_the_value_again(server, client, verb, size):
     assert client.pipeline([["GET", "k"], ["PEXPIRETIME", "k"]]) == [value, LATER_MS + 20]
     client("PEXPIRE", "k", 1)
     wait_until(lambda: client("ASH.DIGEST")[3] <= 2)  # the format record and the marker
+
+
+def test_strings_stay_whole_by_default(start_server):
+    client = start_server().connect()
+    for command in [["SET", "k", compact(wide_document())], *renewals(3),
+                    ["JSON.NUMINCRBY", "k", "$.f0.n", 1]]:
+        send(client, command)
+    assert client("ASH.DIGEST")[3] == 1
+
+
+def test_a_cluster_keeps_a_renewed_string_after_its_leader_dies(make_cluster):
+    cluster = make_cluster("--chunk-strings", "yes", shards=1).start()
+    client, value = cluster.client(), b"v" + bytes(50_000)
+    for command in [["SET", "k", value], *renewals(3)]:
+        client(*command)
+    leader = cluster.leader_of("k")
+    assert leader.connect()("MEMORY", "USAGE", "k") < 5000  # zeros take no chunks
+    leader.kill()
+    wait_until(lambda: cluster.client()("GET", "k") == value)
 
 
 def test_a_string_that_is_written_anyway_stays_whole(client):
@@ -150,3 +174,13 @@ def test_churn_leaves_a_snapshot_and_a_replica_intact(server, client, replica, k
     expect_members(snapshot, 0)
     assert client("ASH.DIGEST")[3] == records and client("PEXPIRETIME", "k") == LATER_MS + 1
     expect_equal(server, replica)
+
+
+def test_moves_take_no_room_from_a_transaction_near_its_limit(start_server):
+    client = start_server("--memory", "32M").connect()
+    for key in range(6):
+        send(client, ["SADD", key, *(f"{n:0900}" for n in range(100)), *range(500)],
+             ["SREM", key, *range(500)])
+    send(client, ["MULTI"], *(["SADD", key, "new"] for key in range(6)),
+         *(["SET", f"large:{n}", "x" * 100_000] for n in range(36)))
+    assert client("EXEC") == [1] * 6 + ["OK"] * 36

@@ -138,6 +138,7 @@ ONE_BY_ONE = {
 
 def test_the_chunks_of_a_renewed_string_are_read_together(disk, server):
     client, value = server.connect(), os.urandom(60_000)
+    send(client, ["CONFIG", "SET", "chunk-strings", "yes"])
     for command in ["SET", "k", value, "EX", 1000], ["EXPIRE", "k", 2000], ["ASH.COMPACT"]:
         send(client, command)
     replies, rounds = run_in_rounds(disk, client, [["GET", "k"]], lambda: None)

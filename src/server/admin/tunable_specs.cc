@@ -79,6 +79,8 @@ std::span<const TunableSpec> tunable_specs() {
        "close a client that is idle for so long; 0: never"},
       {"proto-max-bulk-len", "", "SIZE", 1 << 20, INT64_MAX, ASHLAR_TUNABLE(max_bulk_bytes),
        "largest argument and string"},
+      {"chunk-strings", "", "yes|no", 0, 1, ASHLAR_TUNABLE(chunks_strings),
+       "EXPIRE and JSON edits write only a part of a large string; not for change feeds"},
       {"transaction-time-limit", "", "MS", 1, INT32_MAX, ASHLAR_TUNABLE(transaction_age_ms),
        "roll back an ASH.BEGIN that is open for so long"},
       {"snapshot-time-limit", "", "MS", 1, INT32_MAX, ASHLAR_TUNABLE(snapshot_age_ms),

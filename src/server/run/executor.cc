@@ -105,7 +105,6 @@ Venue::Venue(Shard& of, Place at, bool may_write)
       begun_ns(steady_ns()),
       now_ns(begun_ns) {
   store.set_rank_requests(&of.rank_requests);
-  if (is_batch) store.set_erasure_counts(&of.erasure_counts);
   if (is_batch && place == Place::kWriter) store.allow_staging();
 }
 
@@ -382,6 +381,13 @@ Status Executor::attempt(Client& client, Venue& venue, CommandFlags flags, Reply
   if (open != nullptr && command.has(kDataFlags)) own_store.emplace(*open->state, venue.shard.ids);
   if (own_store) own_store->set_rank_requests(&venue.shard.rank_requests);
   Store& store = own_store ? *own_store : venue.store;
+  store.set_prefers_chunks(state_.tunables.chunks_strings.load(std::memory_order_relaxed) != 0);
+  // A request that is too large after it has moved a collection runs again without moves.
+  ErasureCounts& erasures = venue.shard.erasure_counts;
+  const bool may_move =
+      venue.is_batch && !own_store && !client.needs_all_memory && is_repeatable(client);
+  const uint64_t earlier_moves = may_move ? erasures.moves() : 0;
+  store.set_erasure_counts(may_move ? &erasures : nullptr);
   // A write that the writer has taken is finished even if its client is gone.
   store.allowance() =
       Allowance(step_limit(client, flags, venue.place), command_bytes_ / venue.memory_divisor,
@@ -404,7 +410,8 @@ Status Executor::attempt(Client& client, Venue& venue, CommandFlags flags, Reply
   const auto was_cut_short = [&limits] { return limits.must_undo(); };
   Status status = client.route.is_wrapped ? state_.router->run(call, was_cut_short)
                                           : run_atomically(call, was_cut_short);
-  venue.lacked_memory = venue.memory_divisor > 1 &&
+  const bool has_moved = may_move && erasures.moves() != earlier_moves;
+  venue.lacked_memory = (venue.memory_divisor > 1 || has_moved) &&
                         (kind_of(status) == ErrorKind::kTooLarge || limits.met_large_value());
   *obstacle = limits.obstacle();
   if (venue.lacked_memory && (*obstacle == Obstacle::kNone || *obstacle == Obstacle::kDisk))

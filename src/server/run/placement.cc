@@ -18,11 +18,6 @@ constexpr uint64_t kWriterQuerySteps = 10'000;
 // An attempt that has taken longer is not repeated for each miss.
 constexpr uint64_t kShortAttemptNs = 3'000'000;
 
-// An EXEC cannot undo what administrative commands and those of the script cache have done.
-bool is_repeatable(const Client& client) {
-  return (client.queued_flags & (kAdmin | kBroadcasts)) == 0;
-}
-
 // A blocked client is served right after the write that wakes it.
 bool may_leave_writer(const Client& client) {
   return !client.retries.may_hold_writer && !client.wait.ready_key &&
@@ -65,6 +60,10 @@ Place after_miss(Client& client, CommandFlags flags, Venue& venue, uint64_t dura
 }
 
 }  // namespace
+
+bool is_repeatable(const Client& client) {
+  return (client.queued_flags & (kAdmin | kBroadcasts)) == 0;
+}
 
 // EXEC is routed like its commands. Only the writer can check watches.
 CommandFlags routing_flags(const Client& client, const Command& command) {

@@ -14,6 +14,9 @@ namespace ashlar::redis {
 inline constexpr CommandFlags kDataFlags = kRead | kWrite | kWriterThread;
 inline constexpr CommandFlags kNotInlineFlags = kWriterThread | kSlow | kOffLoop | kOwnCommit;
 
+// An EXEC cannot undo what administrative commands and those of the script cache have done.
+bool is_repeatable(const Client& client);
+
 // The `flags` of the functions below.
 CommandFlags routing_flags(const Client& client, const Command& command);
 

@@ -49,6 +49,18 @@ bool Sweeper::is_due() const {
          shard_.engine().now_ms() >= completed_.first_expiry_ms;
 }
 
+// Each string that is split may have replaced an earlier one. Surveying four owners for each new id
+// keeps such orphans at a fraction of the live strings.
+bool Sweeper::spend_new_ids() {
+  constexpr uint64_t kIdsPerSurvey = kOwnersPerSurvey / 4;
+  constexpr uint64_t kMaximumSavedIds = 1 << 16;
+  const uint64_t next_id = shard_.ids.peek();
+  const uint64_t saved = std::min(next_id - spent_id_, kMaximumSavedIds);
+  if (server_.tunables.chunks_strings == 0 || saved < kIdsPerSurvey) return false;
+  spent_id_ = next_id - saved + kIdsPerSurvey;
+  return true;
+}
+
 std::chrono::nanoseconds Sweeper::step() {
   std::optional<Walk> walk = std::exchange(current_, std::nullopt);
   const Shard::Lease lease = shard_.try_lease();
@@ -67,7 +79,7 @@ std::chrono::nanoseconds Sweeper::step() {
     return kSweepInterval;
   }
   const std::chrono::nanoseconds pause((steady_ns() - begun_ns) *
-                                       (*found ? 1 : kSurveyPauseFactor));
+                                       (*found || spend_new_ids() ? 1 : kSurveyPauseFactor));
   if (walk->next_id != 0) {
     current_ = walk;
     return pause;

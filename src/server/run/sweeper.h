@@ -39,6 +39,8 @@ class Sweeper {
   // False also during CLIENT PAUSE.
   bool may_commit() const;
   bool is_due() const;
+  // Whether enough ids were taken to pay for one more survey at full speed.
+  bool spend_new_ids();
   // Surveys the next owner records. Returns whether it found work.
   Result<bool> advance(Walk* walk);
   Status remove(std::span<const uint64_t> orphans);
@@ -49,6 +51,7 @@ class Sweeper {
   Shard& shard_;
   Walk completed_;
   std::optional<Walk> current_;
+  uint64_t spent_id_ = 0;
   StatusCode logged_ = StatusCode::kOk;
   RankBuilder rank_builder_;
   SerialQueue queue_;

@@ -115,6 +115,7 @@ struct Tunables {
   std::atomic<uint64_t> idle_timeout_s{0};
   // The largest argument and string. Half of the client memory is a further limit.
   std::atomic<uint64_t> max_bulk_bytes{uint64_t{512} << 20};
+  std::atomic<uint64_t> chunks_strings{0};  // see types/string_rewrites.h
   std::atomic<uint64_t> transaction_age_ms{30000};
   std::atomic<uint64_t> snapshot_age_ms{3'600'000};
   // Negative: the slow log is off.
