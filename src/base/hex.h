@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -16,6 +17,15 @@ inline std::string to_hex(std::string_view bytes) {
     text[2 * at + 1] = kHexadecimalDigits[static_cast<unsigned char>(bytes[at]) & 15U];
   }
   return text;
+}
+
+inline std::string to_hex(std::span<const unsigned char> bytes) {
+  return to_hex(std::string_view(reinterpret_cast<const char*>(bytes.data()), bytes.size()));
+}
+
+// Appends \xNN.
+inline void append_hex_escape(std::string* out, unsigned char byte) {
+  out->append({'\\', 'x', kHexadecimalDigits[byte >> 4U], kHexadecimalDigits[byte & 15U]});
 }
 
 // nullopt unless to_hex() could have written the text.

@@ -1,6 +1,6 @@
 #include "base/printable.h"
 
-#include <cstdio>
+#include "base/hex.h"
 
 namespace ashlar {
 
@@ -12,9 +12,7 @@ std::string printable(std::string_view bytes) {
     } else if (c >= 0x20 && c < 0x7f) {
       out += c;
     } else {
-      char escaped[8];
-      std::snprintf(escaped, sizeof(escaped), "\\x%02x", static_cast<unsigned char>(c));
-      out += escaped;
+      append_hex_escape(&out, c);
     }
   }
   return out;

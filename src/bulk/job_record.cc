@@ -4,6 +4,7 @@
 #include <charconv>
 #include <vector>
 
+#include "base/hex.h"
 #include "base/json_object.h"
 #include "base/try.h"
 #include "document/json_text.h"
@@ -17,16 +18,6 @@ namespace {
 // document, so queries and indexes skip it.
 constexpr std::string_view kOpening = R"({"job":1,"job":)";
 constexpr std::size_t kMaximumNameBytes = 64;
-
-std::string to_hexadecimal(std::string_view bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (const char byte : bytes) {
-    text.push_back(kDigits[static_cast<unsigned char>(byte) >> 4U]);
-    text.push_back(kDigits[static_cast<unsigned char>(byte) & 15U]);
-  }
-  return text;
-}
 
 bool read_text(const JsonValue* value, std::string* text) {
   if (value == nullptr || !value->is_string()) return false;
@@ -76,11 +67,11 @@ std::string JobRecord::to_text() const {
   json.add("run", run);
   json.add("definition", definition);
   json.add("description", description);
-  json.add("position", to_hexadecimal(position));
+  json.add("position", to_hex(position));
   json.add("changed", changed);
   json.add("by_slot", by_slot);
   json.add("finished", finished);
-  if (!command.empty()) json.add("command", to_hexadecimal(command));
+  if (!command.empty()) json.add("command", to_hex(command));
   return std::string(kOpening) + json.finish() + "}";
 }
 

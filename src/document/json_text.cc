@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/hex.h"
 #include "document/json_reader.h"
 #include "document/json_string.h"
 #include "document/json_walker.h"
@@ -139,10 +140,7 @@ void append_escaped_byte(char byte, char quote, std::string* out) {
     out->push_back('\\');
     out->push_back(byte);
   } else if (static_cast<unsigned char>(byte) < 0x20) {
-    constexpr char kDigits[] = "0123456789abcdef";
-    out->append("\\u00");
-    out->push_back(kDigits[byte >> 4]);
-    out->push_back(kDigits[byte & 15]);
+    out->append("\\u00").append(to_hex(std::string_view(&byte, 1)));
   } else {
     out->push_back(byte);
   }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/hex.h"
 #include "base/printable.h"
 
 namespace ashlar {
@@ -59,9 +60,8 @@ std::optional<uint32_t> leading_surrogate(std::string_view text) {
 }
 
 void append_surrogate_escape(uint32_t surrogate, std::string* out) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
   out->append("\\u");
-  for (int shift = 12; shift >= 0; shift -= 4) out->push_back(kDigits[(surrogate >> shift) & 15]);
+  for (int shift = 12; shift >= 0; shift -= 4) *out += kHexadecimalDigits[surrogate >> shift & 15];
 }
 
 std::string with_escaped_surrogates(std::string_view text) {

@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include "base/hex.h"
 #include "base/try.h"
 
 namespace ashlar {
@@ -24,7 +25,7 @@ Status not_a_token() {
 std::string token_of(const Position& position) {
   std::string token(kEpochDigits, '0');
   for (std::size_t i = 0; i < kEpochDigits; ++i) {
-    token[i] = "0123456789abcdef"[(position.epoch >> (4 * (kEpochDigits - 1 - i))) & 0xf];
+    token[i] = kHexadecimalDigits[(position.epoch >> (4 * (kEpochDigits - 1 - i))) & 0xf];
   }
   return token + "-" + std::to_string(position.sequence);
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/hex.h"
 #include "base/try.h"
 #include "document/json_text.h"
 #include "document/json_value.h"
@@ -15,37 +16,6 @@ namespace {
 constexpr int64_t kDefinitionVersion = 2;
 
 constexpr std::array<std::string_view, 3> kStates = {"building", "ready", "failed"};
-
-// Prefixes are bytes of any kind, and JSON is not.
-std::string to_hexadecimal(std::string_view bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  text.reserve(bytes.size() * 2);
-  for (const char c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    text.push_back(kDigits[byte >> 4]);
-    text.push_back(kDigits[byte & 15]);
-  }
-  return text;
-}
-
-int digit_value(char digit) {
-  if (digit >= '0' && digit <= '9') return digit - '0';
-  if (digit >= 'a' && digit <= 'f') return digit - 'a' + 10;
-  return -1;
-}
-
-Result<std::string> from_hexadecimal(std::string_view text) {
-  if (text.size() % 2 != 0) return Status::corruption("'prefix' is no hexadecimal number");
-  std::string bytes;
-  for (std::size_t i = 0; i < text.size(); i += 2) {
-    const int high = digit_value(text[i]);
-    const int low = digit_value(text[i + 1]);
-    if (high < 0 || low < 0) return Status::corruption("'prefix' is no hexadecimal number");
-    bytes.push_back(static_cast<char>(high << 4 | low));
-  }
-  return bytes;
-}
 
 // Takes members out of a definition.
 class Members {
@@ -135,7 +105,9 @@ Result<IndexDefinition> from_json(IndexId id, const JsonValue& json) {
   ASHLAR_TRY_ASSIGN(definition.collation_version, members.text("collation_version"));
   IndexOptions& options = definition.options;
   ASHLAR_TRY_ASSIGN(const std::string prefix, members.text("prefix"));
-  ASHLAR_TRY_ASSIGN(options.prefix, from_hexadecimal(prefix));
+  const std::optional<std::string> prefix_bytes = from_hex(prefix);
+  if (!prefix_bytes) return Status::corruption("'prefix' is no hexadecimal number");
+  options.prefix = *prefix_bytes;
   ASHLAR_TRY_ASSIGN(const JsonValue::Array* const fields, members.array("fields"));
   ASHLAR_TRY_ASSIGN(options.fields, fields_from_json(*fields));
   ASHLAR_TRY_ASSIGN(options.unique, members.flag("unique"));
@@ -157,7 +129,7 @@ std::string IndexDefinition::to_text() const {
       {"name", JsonValue::string(name)},
       {"state", JsonValue::string(std::string(to_string(state)))},
       {"message", JsonValue::string(message)},
-      {"prefix", JsonValue::string(to_hexadecimal(options.prefix))},
+      {"prefix", JsonValue::string(to_hex(options.prefix))},
       {"fields", fields_to_json(options.fields)},
       {"unique", JsonValue::boolean(options.unique)},
       {"sparse", JsonValue::boolean(options.sparse)},

@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "base/hex.h"
 #include "base/try.h"
 
 namespace ashlar::replication {
@@ -28,9 +29,7 @@ Result<Digest> digest_of(const Engine& engine, const std::function<Status()>& on
   ASHLAR_TRY(cursor->status());
   XXH128_canonical_t bytes;
   XXH128_canonicalFromHash(&bytes, XXH3_128bits_digest(state.get()));
-  for (const unsigned char byte : bytes.digest) {
-    digest.hash.append({"0123456789abcdef"[byte >> 4], "0123456789abcdef"[byte & 0xf]});
-  }
+  digest.hash = to_hex(bytes.digest);
   return digest;
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/coding.h"
 #include "base/head_mark.h"
+#include "base/hex.h"
 #include "base/try.h"
 #include "base/value_pointer.h"
 #include "table/format/compression.h"
@@ -25,14 +26,13 @@ constexpr std::size_t kShownBytes = 48;
 // Printable bytes as they are, others as \xNN, cut after kShownBytes. It is an object, so that
 // argument-dependent lookup cannot choose std::quoted instead.
 constexpr auto quoted = [](std::string_view bytes) -> std::string {
-  static constexpr char kDigits[] = "0123456789abcdef";
   std::string out = "\"";
   for (const char byte : bytes.substr(0, kShownBytes)) {
     const auto value = static_cast<unsigned char>(byte);
     if (value >= 0x20 && value < 0x7f && byte != '"' && byte != '\\') {
       out += byte;
     } else {
-      out.append("\\x").append(1, kDigits[value >> 4]).append(1, kDigits[value & 15]);
+      append_hex_escape(&out, value);
     }
   }
   return out.append(bytes.size() > kShownBytes ? "\"..." : "\"");

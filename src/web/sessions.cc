@@ -7,6 +7,8 @@
 #include <array>
 #include <utility>
 
+#include "base/hex.h"
+
 namespace ashlar::web {
 namespace {
 
@@ -29,9 +31,7 @@ Result<std::string> Sessions::open(Credentials credentials) {
   std::array<unsigned char, kSessionTokenBytes> random{};
   if (RAND_bytes(random.data(), static_cast<int>(random.size())) != 1)
     return Status::io_error("OpenSSL has no randomness for a session token");
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string token;
-  for (const unsigned char byte : random) token += {kDigits[byte / 16], kDigits[byte % 16]};
+  std::string token = to_hex(random);
   const Time now = std::chrono::steady_clock::now();
   const Locked lock(mutex_);
   remove_expired(now);

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <thread>
 
+#include "base/hex.h"
 #include "base/try.h"
 #include "tools/io/interrupt.h"
 
@@ -30,7 +31,7 @@ void make_key(uint64_t index, std::string* key) {
   key->resize(16);
   uint64_t number = scramble(index);
   for (char& digit : *key) {
-    digit = "0123456789abcdef"[number & 15];
+    digit = kHexadecimalDigits[number & 15];
     number >>= 4;
   }
 }

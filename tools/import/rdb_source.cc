@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/hex.h"
 #include "base/limits.h"
 #include "base/try.h"
 #include "tools/import/aof_files.h"
@@ -205,7 +206,7 @@ class RdbSource final : public EntrySource {
     std::string rest;
     while (rest.size() <= kTransferMarkBytes && !input_.is_at_end()) rest += input_.bytes(1);
     const bool is_mark = rest.size() == kTransferMarkBytes &&
-                         rest.find_first_not_of("0123456789abcdef") == std::string::npos;
+                         rest.find_first_not_of(kHexadecimalDigits) == std::string::npos;
     if (rest.empty() || is_mark) return;
     input_.fail(is_aof_base_ || rest.starts_with('*')
                     ? fmt::format("commands follow the dump, as in an AOF; {}", kAofAdvice)

@@ -2,11 +2,12 @@
 
 #include <cstdint>
 
+#include "base/hex.h"
+
 namespace ashlar::tools {
 
 namespace {
 
-constexpr char kHexDigits[] = "0123456789abcdef";
 constexpr std::string_view kBase64Digits =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
@@ -44,12 +45,6 @@ int hex_value(char digit) {
   return -1;
 }
 
-void append_hex(std::string* out, unsigned byte) {
-  *out += "\\x";
-  *out += kHexDigits[byte >> 4];
-  *out += kHexDigits[byte & 15];
-}
-
 }  // namespace
 
 bool is_utf8(std::string_view bytes) {
@@ -76,11 +71,11 @@ std::string escape(std::string_view bytes) {
   for (std::size_t at = 0; at < bytes.size();) {
     const std::size_t length = character_bytes(bytes, at);
     if (length == 0) {
-      append_hex(&text, byte_at(bytes, at++));
+      append_hex_escape(&text, byte_at(bytes, at++));
       continue;
     }
     if (is_control(bytes, at)) {
-      for (std::size_t i = 0; i < length; ++i) append_hex(&text, byte_at(bytes, at + i));
+      for (std::size_t i = 0; i < length; ++i) append_hex_escape(&text, byte_at(bytes, at + i));
     } else if (bytes[at] == '\\') {
       text += "\\\\";
     } else {
@@ -110,7 +105,7 @@ std::string for_terminal(std::string_view text) {
     if (is_layout || (length > 0 && !is_control(text, 0) && direction_character_bytes(text) == 0)) {
       shown.append(character);
     } else {
-      for (const char byte : character) append_hex(&shown, static_cast<unsigned char>(byte));
+      for (const char byte : character) append_hex_escape(&shown, byte);
     }
     text.remove_prefix(character.size());
   }

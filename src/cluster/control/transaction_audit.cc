@@ -1,6 +1,7 @@
 #include "cluster/control/transaction_audit.h"
 
 #include "api/database_internals.h"
+#include "base/hex.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "cluster/commit/operations.h"
@@ -26,7 +27,7 @@ std::string quote_stored_key(std::string_view stored) {
   for (const char c : key.name) {
     const auto byte = static_cast<unsigned char>(c);
     if (byte < ' ' || byte > '~' || c == '"' || c == '\\') {
-      text.append({'\\', 'x', "0123456789abcdef"[byte >> 4], "0123456789abcdef"[byte & 15]});
+      append_hex_escape(&text, byte);
     } else {
       text.push_back(c);
     }

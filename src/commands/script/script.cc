@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/hex.h"
 #include "base/try.h"
 #include "commands/core/errors.h"
 
@@ -53,7 +54,7 @@ bool compute_digest(std::string_view bytes, Digest* digest) {
     return false;
   }
   for (std::size_t i = 0; i < digest->size(); ++i) {
-    (*digest)[i] = "0123456789abcdef"[i % 2 == 0 ? hash[i / 2] >> 4 : hash[i / 2] & 15];
+    (*digest)[i] = kHexadecimalDigits[i % 2 == 0 ? hash[i / 2] >> 4 : hash[i / 2] & 15];
   }
   return true;
 }

@@ -4,13 +4,12 @@
 #include <cctype>
 #include <utility>
 
+#include "base/hex.h"
 #include "base/try.h"
 #include "commands/core/errors.h"
 
 namespace ashlar::redis {
 namespace {
-
-constexpr std::string_view kHashDigits = "0123456789abcdef";
 
 Status bad_rule() {
   return Status::invalid_argument("Syntax error");
@@ -155,16 +154,13 @@ Status apply_to_selector(const CommandTable& table, std::string_view rule, Selec
 
 Result<PasswordHash> parse_hash(std::string_view digits) {
   PasswordHash hash{};
-  if (digits.size() != 2 * hash.size() ||
-      digits.find_first_not_of(kHashDigits) != std::string_view::npos) {
+  const std::string bytes = from_hex(digits).value_or("");
+  if (bytes.size() != hash.size()) {
     return Status::invalid_argument(
         "The password hash must be exactly 64 characters and contain only lowercase hexadecimal "
         "characters");
   }
-  for (std::size_t i = 0; i < hash.size(); ++i) {
-    hash[i] = static_cast<unsigned char>(kHashDigits.find(digits[2 * i]) << 4U |
-                                         kHashDigits.find(digits[2 * i + 1]));
-  }
+  std::ranges::copy(bytes, hash.begin());
   return hash;
 }
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/hex.h"
 
 namespace ashlar::redis {
 namespace {
@@ -23,13 +24,6 @@ PasswordHash hash_password(std::string_view password) {
       SHA256(reinterpret_cast<const unsigned char*>(password.data()), password.size(), hash.data());
   ASHLAR_CHECK(result != nullptr);
   return hash;
-}
-
-std::string to_hexadecimal(std::span<const unsigned char> bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (const unsigned char byte : bytes) text += {kDigits[byte >> 4U], kDigits[byte & 15U]};
-  return text;
 }
 
 bool Selector::has_all_keys() const {
@@ -91,7 +85,7 @@ std::vector<std::string_view> User::flags() const {
 std::string User::describe() const {
   std::string line = "user " + name;
   for (const std::string_view flag : flags()) append_rule(&line, flag);
-  for (const PasswordHash& hash : passwords) append_rule(&line, "#" + to_hexadecimal(hash));
+  for (const PasswordHash& hash : passwords) append_rule(&line, "#" + to_hex(hash));
   append_rule(&line, selectors.front().describe());
   for (const Selector& selector : std::span(selectors).subspan(1)) {
     append_rule(&line, "(" + selector.describe() + ")");

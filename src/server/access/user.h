@@ -22,7 +22,6 @@ inline constexpr std::string_view kDefaultUser = "default";
 using PasswordHash = std::array<unsigned char, 32>;
 // SHA-256.
 PasswordHash hash_password(std::string_view password);
-std::string to_hexadecimal(std::span<const unsigned char> bytes);
 
 // A set of two bits. A command that only learns a key's existence, type or size needs either.
 enum KeyAccess : unsigned char { kAnyAccess, kReadAccess, kWriteAccess, kFullAccess };

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/hex.h"
 #include "server/access/client_description.h"
 #include "server/access/permissions.h"
 #include "server/access/users.h"
@@ -68,7 +69,7 @@ Status getuser(ServerState& state, Call& call) {
   for (const std::string_view flag : user->flags()) reply.bulk(flag);
   reply.bulk("passwords");
   reply.array(user->passwords.size());
-  for (const PasswordHash& hash : user->passwords) reply.bulk(to_hexadecimal(hash));
+  for (const PasswordHash& hash : user->passwords) reply.bulk(to_hex(hash));
   reply_selector(reply, user->selectors.front());
   reply.bulk("selectors");
   reply.array(user->selectors.size() - 1);
@@ -139,7 +140,7 @@ Status genpass(Call& call) {
   if (RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) != 1) {
     return command_error("ERR OpenSSL has no random numbers");
   }
-  call.reply.bulk(to_hexadecimal(bytes).substr(0, static_cast<std::size_t>(bits + 3) / 4));
+  call.reply.bulk(to_hex(bytes).substr(0, static_cast<std::size_t>(bits + 3) / 4));
   return {};
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/format_version.h"
+#include "base/hex.h"
 #include "base/printable.h"
 #include "commands/script/script_cache.h"
 #include "server/access/users.h"
@@ -41,7 +42,7 @@ std::string human_bytes(uint64_t bytes) {
 
 std::string random_run_id() {
   std::string id(40, '0');
-  for (char& digit : id) digit = "0123456789abcdef"[random_number() % 16];
+  for (char& digit : id) digit = kHexadecimalDigits[random_number() % 16];
   return id;
 }
 

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 
+#include "base/hex.h"
 #include "server/run/mailbox.h"
 
 namespace ashlar::redis {
@@ -20,7 +21,7 @@ void append_monitored_argument(std::string_view argument, std::string* lines) {
     if (const std::size_t at = kEscaped.find(c); at != std::string_view::npos) {
       lines->append({'\\', "\\\"nrtab"[at]});
     } else if (byte < ' ' || byte > '~') {
-      lines->append({'\\', 'x', "0123456789abcdef"[byte >> 4], "0123456789abcdef"[byte & 15]});
+      append_hex_escape(lines, byte);
     } else {
       lines->push_back(c);
     }
