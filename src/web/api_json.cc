@@ -1,12 +1,11 @@
 #include "web/api_json.h"
 
-#include <openssl/evp.h>
-
 #include <cmath>
 #include <cstdint>
 #include <optional>
 #include <utility>
 
+#include "base/base64.h"
 #include "base/json_object.h"
 #include "base/try.h"
 #include "document/json_reader.h"
@@ -25,27 +24,6 @@ using redis::ReplyValue;
 // JavaScript's numbers hold every integer up to this one.
 constexpr int64_t kLargestExactInteger = (int64_t{1} << 53) - 1;
 
-std::string to_base64(std::string_view bytes) {
-  std::string text((bytes.size() + 2) / 3 * 4, '\0');  // OpenSSL also writes the terminator
-  EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()),
-                  reinterpret_cast<const unsigned char*>(bytes.data()),
-                  static_cast<int>(bytes.size()));
-  return text;
-}
-
-// Accepts only what to_base64() writes.
-std::optional<std::string> from_base64(std::string_view text) {
-  std::string bytes(text.size() / 4 * 3 + 3, '\0');
-  const int size = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()),
-                                   reinterpret_cast<const unsigned char*>(text.data()),
-                                   static_cast<int>(text.size()));
-  const int padding = text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0;
-  if (size < padding) return std::nullopt;
-  bytes.resize(static_cast<std::size_t>(size - padding));
-  if (to_base64(bytes) != text) return std::nullopt;
-  return bytes;
-}
-
 Result<JsonValue> parse_body(std::string_view body) {
   Result<JsonValue> value = read_json(body, {.most_values = kMostValuesPerRequest});
   if (value.ok()) return value;
@@ -59,7 +37,7 @@ Result<std::string> parse_argument(const JsonValue& value) {
   if (value.is_string() && is_utf8(value.as_text())) return value.as_text();
   const JsonValue* const encoded = value.find("base64");
   if (encoded != nullptr && encoded->is_string()) {
-    if (auto bytes = from_base64(encoded->as_text())) return std::move(*bytes);
+    if (std::string bytes; from_base64(encoded->as_text(), &bytes)) return bytes;
   }
   return Status::invalid_argument(
       R"(an argument must be a string of Unicode text, or {"base64": "..."} with padding)");

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "base/base64.h"
 #include "base/try.h"
 #include "tools/commands/command.h"
 #include "tools/commands/session.h"

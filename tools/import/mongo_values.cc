@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/base64.h"
 #include "document/json_number.h"
 #include "tools/io/json_text.h"
 #include "tools/io/text.h"

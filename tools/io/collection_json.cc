@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/base64.h"
 #include "base/try.h"
 #include "document/json_string.h"
 #include "tools/io/json_text.h"

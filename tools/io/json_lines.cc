@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/base64.h"
 #include "base/try.h"
 #include "document/json_reader.h"
 #include "document/json_string.h"

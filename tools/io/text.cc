@@ -1,15 +1,10 @@
 #include "tools/io/text.h"
 
-#include <cstdint>
-
 #include "base/hex.h"
 
 namespace ashlar::tools {
 
 namespace {
-
-constexpr std::string_view kBase64Digits =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 unsigned byte_at(std::string_view bytes, std::size_t at) {
   return static_cast<unsigned char>(bytes[at]);
@@ -128,52 +123,6 @@ std::string unescape(std::string_view text) {
     }
   }
   return bytes;
-}
-
-std::string to_base64(std::string_view bytes) {
-  std::string text;
-  text.reserve((bytes.size() + 2) / 3 * 4);
-  for (std::size_t at = 0; at < bytes.size(); at += 3) {
-    const std::size_t left = bytes.size() - at;
-    uint32_t group = byte_at(bytes, at) << 16;
-    if (left > 1) group |= byte_at(bytes, at + 1) << 8;
-    if (left > 2) group |= byte_at(bytes, at + 2);
-    text += kBase64Digits[group >> 18];
-    text += kBase64Digits[group >> 12 & 63];
-    text += left > 1 ? kBase64Digits[group >> 6 & 63] : '=';
-    text += left > 2 ? kBase64Digits[group & 63] : '=';
-  }
-  return text;
-}
-
-bool from_base64(std::string_view text, std::string* bytes) {
-  if (text.size() % 4 != 0) return false;
-  bytes->clear();
-  bytes->reserve(text.size() / 4 * 3);
-  for (std::size_t at = 0; at < text.size(); at += 4) {
-    uint32_t group = 0;
-    int padding = 0;
-    for (std::size_t i = 0; i < 4; ++i) {
-      const char digit = text[at + i];
-      const std::size_t value = kBase64Digits.find(digit);
-      if (digit == '=' && at + 4 == text.size() && i >= 2) {
-        ++padding;
-        group <<= 6;
-      } else if (value == std::string_view::npos || padding > 0) {
-        return false;
-      } else {
-        group = group << 6 | static_cast<uint32_t>(value);
-      }
-    }
-    // The bits that padding leaves over must be zero, so that each byte string has one form only.
-    if ((padding == 1 && (group & 0xff) != 0) || (padding == 2 && (group & 0xffff) != 0)) {
-      return false;
-    }
-    *bytes += static_cast<char>(group >> 16);
-    if (padding < 2) *bytes += static_cast<char>(group >> 8);
-    if (padding < 1) *bytes += static_cast<char>(group);
-  }
-  return true;
 }
 
 }  // namespace ashlar::tools

@@ -28,9 +28,4 @@ std::string for_terminal(std::string_view text);
 // Replaces \xNN by the byte and \\ by a backslash. Any other backslash stands for itself.
 std::string unescape(std::string_view text);
 
-// RFC 4648, with padding.
-std::string to_base64(std::string_view bytes);
-// False if `text` is not base64; `*bytes` is unspecified then.
-bool from_base64(std::string_view text, std::string* bytes);
-
 }  // namespace ashlar::tools
