@@ -14,6 +14,7 @@
 #include "base/mutex.h"
 #include "commands/data/families.h"
 #include "commands/script/script_commands.h"
+#include "env/posix/control_groups.h"
 #include "replication/folder_transfer.h"
 #include "server/access/users.h"
 #include "server/admin/admin_commands.h"
@@ -53,8 +54,7 @@ void fill_in_defaults(Settings* settings) {
   if (!settings->client_memory) {
     settings->client_memory = std::clamp(budget / 2, kLeastClientMemory, kMostClientMemory);
   }
-  if (settings->threads == 0)
-    settings->threads = std::max(1U, std::thread::hardware_concurrency() / 2);
+  if (settings->threads == 0) settings->threads = std::max(1U, usable_processors({}) / 2);
 }
 
 Status check_files(const CommandTable& commands, const Settings& settings) {

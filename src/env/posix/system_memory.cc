@@ -1,20 +1,16 @@
 #include "env/posix/system_memory.h"
 
-#include <fcntl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <exception>
 #include <initializer_list>
 #include <limits>
 #include <sstream>
 #include <string_view>
-#include <utility>
 
 #include "env/env.h"
-#include "env/posix/posix_open.h"
 
 namespace ashlar {
 namespace {
@@ -37,23 +33,9 @@ constexpr GroupFiles kVersion1{"memory.limit_in_bytes", "", "memory.usage_in_byt
 constexpr GroupFiles kVersion2{"memory.max", "memory.high", "memory.current", "inactive_file",
                                "active_file"};
 
-// Empty if it can't be read. Finds a descriptor where none is left but for files that can be opened
-// again: the budget would be a guess otherwise.
-std::istringstream read_file(const std::string& path) {
-  std::string text;
-  if (const auto descriptor = open_descriptor(path, O_RDONLY); descriptor.ok()) {
-    std::array<char, 4096> buffer;
-    ssize_t bytes = 0;
-    while ((bytes = read(descriptor->get(), buffer.data(), buffer.size())) > 0) {
-      text.append(buffer.data(), static_cast<std::size_t>(bytes));
-    }
-  }
-  return std::istringstream(std::move(text));
-}
-
 // The number in a file of one, or `otherwise` ("max", say, or no such file).
 uint64_t number_in(const std::string& path, uint64_t otherwise) {
-  std::istringstream in = read_file(path);
+  std::istringstream in = read_system_file(path);
   uint64_t number = 0;
   return in >> number ? number : otherwise;
 }
@@ -61,7 +43,7 @@ uint64_t number_in(const std::string& path, uint64_t otherwise) {
 // The sum of the numbers behind these names in a file of lines "name number".
 uint64_t sum_behind(std::initializer_list<std::string_view> names, const std::string& path) {
   uint64_t sum = 0;
-  std::istringstream in = read_file(path);
+  std::istringstream in = read_system_file(path);
   for (std::string line; std::getline(in, line);) {
     std::istringstream words(line);
     std::string word;
@@ -96,35 +78,11 @@ uint64_t unused_in_group(const std::string& folder, const GroupFiles& files) {
 
 using MeasureGroup = uint64_t (*)(const std::string& folder, const GroupFiles& files);
 
-// The least of the group `name` ("/a/b") and all above it. In a container the mounted tree may
-// begin at the process's own group, under whatever name: then only its root is found.
-uint64_t least_above(const std::string& root, std::string name, const GroupFiles& files,
-                     MeasureGroup measure) {
-  uint64_t least = kUnlimited;
-  while (true) {
-    least = std::min(least, measure(root + name, files));
-    if (name.empty()) return least;
-    name.resize(name.rfind('/') == std::string::npos ? 0 : name.rfind('/'));
-  }
-}
-
 // The least of all groups that the process is in.
 uint64_t least_of_groups(const SystemFolders& folders, MeasureGroup measure) {
   uint64_t least = kUnlimited;
-  std::istringstream in = read_file(folders.proc + "/self/cgroup");
-  // "4:memory:/a/b", or "0::/a/b" of version 2.
-  for (std::string line; std::getline(in, line);) {
-    const std::size_t first = line.find(':');
-    const std::size_t second = first == std::string::npos ? first : line.find(':', first + 1);
-    if (second == std::string::npos) continue;
-    const std::string controllers = line.substr(first + 1, second - first - 1);
-    const std::string name = line.substr(second + 1);
-    if (controllers.empty()) {
-      least = std::min(least, least_above(folders.groups, name, kVersion2, measure));
-    } else if (controllers == "memory") {
-      least = std::min(least, least_above(folders.groups + "/memory", name, kVersion1, measure));
-    }
-  }
+  for (const ControlGroup& group : control_groups(folders, "memory"))
+    least = std::min(least, measure(group.folder, group.is_version_1 ? kVersion1 : kVersion2));
   return least;
 }
 

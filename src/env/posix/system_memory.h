@@ -2,15 +2,10 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
+
+#include "env/posix/control_groups.h"
 
 namespace ashlar {
-
-// Where Linux tells about itself; a test's are elsewhere.
-struct SystemFolders {
-  std::string proc = "/proc";             // proc(5)
-  std::string groups = "/sys/fs/cgroup";  // cgroups(7), version 1 or 2
-};
 
 // Bytes that the process may use: of the system, or less where it is in control groups whose memory
 // is limited, or where less is left of its addresses (RLIMIT_AS) than that, behind what is mapped

@@ -55,6 +55,22 @@ TEST_F(SystemMemory, IsUnknownWithoutASystemThatSaysIt) {
   EXPECT_EQ(spare(), 0u);
 }
 
+TEST_F(SystemMemory, ProcessorsFollowTheQuotaOfEitherVersion) {
+  const SystemFolders folders{.proc = root_ / "proc", .groups = root_ / "groups"};
+  const unsigned unlimited = usable_processors(folders);
+  write("proc/self/cgroup", "3:cpu,cpuacct:/elsewhere\n0::/user/app\n");
+  write("groups/user/app/cpu.max", "max 100000\n");
+  write("groups/cpu/cpu.cfs_quota_us", "-1\n");
+  write("groups/cpu/cpu.cfs_period_us", "100000\n");
+  EXPECT_EQ(usable_processors(folders), unlimited);
+  write("groups/user/cpu.max", "50000 100000\n");
+  EXPECT_EQ(usable_processors(folders), 1U);
+  write("groups/user/cpu.max", "150000 100000\n");
+  EXPECT_EQ(usable_processors(folders), std::min(unlimited, 2U));
+  write("groups/cpu/cpu.cfs_quota_us", "100000\n");
+  EXPECT_EQ(usable_processors(folders), 1U);
+}
+
 TEST_F(SystemMemory, IsLessInAGroupWithALimit) {
   write("proc/self/cgroup", "0::/user/app\n");
   write("groups/user/app/memory.max", "max\n");
