@@ -1,14 +1,6 @@
 # shellcheck shell=bash
 # Runs build steps in the background and shows their progress. ./quickstart and ./test source it.
 
-# parallel_jobs MB: the number of processors, or fewer if each job cannot have that much memory.
-parallel_jobs() {
-  awk -v most="$(nproc)" -v mb="$1" '/^MemAvailable:/ {
-    jobs = int($2 / 1024 / mb)
-    print (jobs < 1 ? 1 : jobs > most ? most : jobs)
-  }' /proc/meminfo
-}
-
 # start_step LOG COMMAND…: $! is then its process. It is ended if the script exits before it.
 start_step() {
   local log=$1

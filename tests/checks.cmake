@@ -5,6 +5,7 @@ add_test(NAME layers COMMAND ${CMAKE_COMMAND} -D SOURCES=${PROJECT_SOURCE_DIR}
 # Once is enough; and a sanitizer's run-time library would have to be linked by the consumer too.
 if(NOT ASHLAR_SANITIZE AND NOT ASHLAR_FUZZ)
   add_test(NAME documents COMMAND ${CMAKE_CURRENT_LIST_DIR}/documents_test ${PROJECT_SOURCE_DIR})
+  add_test(NAME build_jobs COMMAND ${CMAKE_CURRENT_LIST_DIR}/build_jobs_test ${PROJECT_SOURCE_DIR})
   add_test(NAME skips COMMAND ${CMAKE_CURRENT_LIST_DIR}/skips_test ${PROJECT_SOURCE_DIR})
   add_test(NAME install COMMAND ${CMAKE_CURRENT_LIST_DIR}/install_test ${PROJECT_SOURCE_DIR}
     ${PROJECT_BINARY_DIR} ${PROJECT_BINARY_DIR}/install-test)

@@ -4,15 +4,14 @@
 // ASHLAR_NODE_ADDON names an addon that is already built. ASHLAR_JOBS limits the compilers.
 "use strict";
 
-const { spawnSync } = require("node:child_process");
+const { execFileSync, spawnSync } = require("node:child_process");
 const fs = require("node:fs");
-const os = require("node:os");
 const path = require("node:path");
 const { LIBRARIES, PREBUILT, installLine } = require("./lib/system");
 
 const ROOT = path.resolve(__dirname, "../..");
 const BUILD = path.join(ROOT, "build/npm");
-const BYTES_PER_JOB = 1.5 * 2 ** 30;
+const MB_PER_JOB = "1536";
 
 function fail(message) {
   console.error(`ashlar: ${message}`);
@@ -58,7 +57,7 @@ function compile() {
   const missing = missingPackages();
   if (missing.length > 0) fail(`system packages are missing. ${installLine(missing)}`);
   const jobs = process.env.ASHLAR_JOBS ||
-    Math.max(1, Math.min(os.cpus().length, Math.floor(os.totalmem() / BYTES_PER_JOB)));
+    Number(execFileSync("sh", [path.join(ROOT, "cmake/build_jobs"), MB_PER_JOB]));
   const unwanted = ["TESTS", "TOOLS", "SERVER", "PYTHON", "EXAMPLES", "INSTALL"];
   const generator = succeeds("ninja", ["--version"]) ? "Ninja" : "Unix Makefiles";
   cmake("-S", ROOT, "-B", BUILD, "-G", generator,

@@ -38,7 +38,7 @@ CMAKE_SETTINGS = {
     **{f"ASHLAR_{part}": "OFF" for part in ("TESTS", "TOOLS", "SERVER", "NODE", "EXAMPLES",
                                             "INSTALL")},
 }
-BYTES_PER_COMPILER = 1 << 30
+MB_PER_COMPILER = "1024"
 
 Settings = dict[str, Any] | None
 
@@ -108,9 +108,8 @@ def require_system_packages(needs_tls: bool) -> None:
 
 
 def compiler_processes() -> str:
-    memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    possible = max(1, min(len(os.sched_getaffinity(0)), memory // BYTES_PER_COMPILER))
-    return os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL") or str(possible)
+    return os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL") or subprocess.check_output(
+        ["sh", str(ROOT / "cmake/build_jobs"), MB_PER_COMPILER], text=True).strip()
 
 
 def compile_extension(needs_tls: bool) -> Path:
