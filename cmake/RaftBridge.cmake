@@ -1,7 +1,8 @@
 # libashlar_raft.so: etcd's raft library behind a C interface, built offline from Debian's Go
 # packages. Without them everything but a cluster works.
 find_program(ASHLAR_GO go HINTS /usr/bin)
-find_path(ASHLAR_GOPATH src/go.etcd.io/etcd/raft/rawnode.go PATHS /usr/share/gocode NO_DEFAULT_PATH)
+find_path(ASHLAR_GOPATH src/go.etcd.io/etcd/raft/rawnode.go PATHS /usr/share/gocode ENV GOPATH
+  NO_DEFAULT_PATH)
 set(ASHLAR_HAS_BRIDGE OFF)
 if(NOT ASHLAR_GO OR NOT ASHLAR_GOPATH)
   message(STATUS "No cluster support: `scripts/dependencies cluster` installs Go and etcd's raft")
