@@ -376,11 +376,11 @@ def test_the_socket_keeps_the_groups_rights_where_chown_is_refused(tmp_path, sta
     assert (tmp_path / "db/.server").stat().st_mode & 0o777 == 0o660
 
 
-@pytest.mark.skipif("ASHLAR_EARLIER_PYTHON" not in os.environ, reason="needs the package of 0.3.0")
+@pytest.mark.skipif("ASHLAR_EARLIER_PYTHON" not in os.environ, reason="see scripts/released_tests")
 def test_processes_of_two_releases_share_a_folder(tmp_path):
     command = python_command("""
-        import ashlar, concurrent.futures, contextlib, sys
-        is_new = hasattr(ashlar, "ConnectWarning")
+        import ashlar, concurrent.futures, contextlib, os, sys
+        is_new = not ashlar.__file__.startswith(os.environ["ASHLAR_EARLIER_PYTHON"])
         def count(_):
             db.increment("plain")
             while True:  # in 0.3.0, transact gives up beside busy writers
@@ -399,7 +399,7 @@ def test_processes_of_two_releases_share_a_folder(tmp_path):
         assert db["plain"] == db["transacted"] == 6 * 12 * 15 and db.verify() == []
 
 
-@pytest.mark.skipif("ASHLAR_EARLIER_PYTHON" not in os.environ, reason="needs the package of 0.3.0")
+@pytest.mark.skipif("ASHLAR_EARLIER_PYTHON" not in os.environ, reason="see scripts/released_tests")
 @pytest.mark.parametrize("durability", ["process", "disk"])
 def test_no_write_is_lost_if_the_earlier_release_removes_the_lock(tmp_path, durability):
     intruder = python_command("""
