@@ -18,7 +18,15 @@ ashlar_dependency(isal libisal)      # CRC32C
 ashlar_dependency(xxhash libxxhash)  # hash of keys
 ashlar_dependency(lz4 liblz4)
 ashlar_dependency(zstd libzstd)
-ashlar_dependency(snappy snappy)
+# Some distributions add a pkg-config file to Snappy. Its own build installs only a CMake package.
+ashlar_pkg_check_modules(ashlar_pc_snappy QUIET snappy)
+if(ashlar_pc_snappy_FOUND)
+  ashlar_dependency(snappy snappy)
+else()
+  find_package(Snappy REQUIRED)
+  add_library(ashlar_dep_snappy INTERFACE)
+  target_link_libraries(ashlar_dep_snappy INTERFACE Snappy::snappy)
+endif()
 ashlar_dependency(simdjson simdjson)  # UTF-8 validation
 ashlar_dependency(re2 re2)            # patterns in filters
 ashlar_dependency(icu icu-i18n)       # collation of strings in indexes

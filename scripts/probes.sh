@@ -59,8 +59,9 @@ has_counterpart() {
       [[ -d /usr/share/gocode/src/go.etcd.io/etcd/raft || -d ${GOPATH-}/src/go.etcd.io/etcd/raft ]]
       ;;
     libisal-dev | libxxhash-dev | liblz4-dev | libzstd-dev | libedit-dev) has_module "$name" ;;
-    libsnappy-dev | libsimdjson-dev | libre2-dev | libfmt-dev | libspdlog-dev | libgtest-dev | \
-      libgmock-dev) has_module "${name#lib}" ;;
+    libsimdjson-dev | libre2-dev | libfmt-dev | libspdlog-dev) has_module "${name#lib}" ;;
+    libgtest-dev | libgmock-dev) has_module "${name#lib}" ;;
+    libsnappy-dev) has_module snappy || has_file include/snappy.h ;;
     libicu-dev) has_module icu-i18n ;;
     nlohmann-json3-dev) has_module 'nlohmann_json >= 3.11' ;;
     libcli11-dev) has_module CLI11 ;;
