@@ -31,6 +31,17 @@ def digest_of(folder):
         server.kill()
 
 
+def test_a_period_within_one_second_is_listed_exactly(start_server, follow, tmp_path):
+    server = start_server()
+    follower = follow(server.dir, "--follow").catch_up()
+    assert follower.stop() == 0
+    assert server.connect()("SET", "later", 1) == "OK"
+    ashlar(server.dir, "backup", follower.folder)
+    listing = ashlar("backups", follower.folder).stdout
+    for moment in re.findall(r"restorable from (\S+) to (\S+)", listing)[-1]:
+        assert restore(follower.folder, tmp_path / "new", "--to", moment) == ""
+
+
 def test_a_flush_of_all_types_is_undone(start_server, follow, tmp_path):
     port = AdminPort(free_port())
     server = start_server("--admin-port", port.port)

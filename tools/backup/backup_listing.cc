@@ -51,9 +51,13 @@ Status print_periods(Env& env, const std::string& folder, const Output& out) {
     json.add("to", std::string_view(until));
     json.add("to_us", period.until_us);
     json.add("database", std::string_view(database));
-    out.result(fmt::format("restorable from {} to {}{}", from, until,
-                           databases.size() > 1 ? ", of database " + database : ""),
-               json.finish());
+    // Rounding would move a period without a whole second past its end. JSON has the exact numbers.
+    const bool is_brief = until != date_of(period.until_us);
+    out.result(
+        fmt::format("restorable from {} to {}{}", is_brief ? exact_date_of(period.from_us) : from,
+                    is_brief ? exact_date_of(period.until_us) : until,
+                    databases.size() > 1 ? ", of database " + database : ""),
+        json.finish());
   }
   return {};
 }
