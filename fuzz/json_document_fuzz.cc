@@ -147,6 +147,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (first.ok()) check_value(*first);
   check_parts(input.substr(0, split));
   check_routes(input.substr(0, split));
+  check_located(input.substr(0, split));
   check_scalars(input.substr(0, split));
   if (!first.ok()) ASHLAR_CHECK(!first.status().message().empty());
   if (split == std::string_view::npos) return 0;
