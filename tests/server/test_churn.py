@@ -80,6 +80,18 @@ def test_a_string_that_is_written_anyway_stays_whole(client):
     assert client("ASH.DIGEST")[3] == 1
 
 
+@pytest.mark.long
+def test_replaced_chunks_do_not_pile_up_behind_many_live_strings(client):
+    def set_and_renew(keys):
+        send(client, *(["SET", key, "v" * 2000, "EX", 1000] for key in keys))
+        send(client, *(["EXPIRE", key, 2000] for key in keys))
+
+    set_and_renew(range(60_000))
+    for _ in range(1000):
+        set_and_renew(range(200))
+    assert client("ASH.DIGEST")[3] < 2 * 4 * 60_000  # a string has four records
+
+
 def test_renewed_strings_match_redis(server, pair):
     def step(pair):
         key, other = pair.random.choices(["a", "b", "c"], k=2)

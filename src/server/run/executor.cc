@@ -381,7 +381,7 @@ Status Executor::attempt(Client& client, Venue& venue, CommandFlags flags, Reply
   if (open != nullptr && command.has(kDataFlags)) own_store.emplace(*open->state, venue.shard.ids);
   if (own_store) own_store->set_rank_requests(&venue.shard.rank_requests);
   Store& store = own_store ? *own_store : venue.store;
-  store.set_prefers_chunks(state_.tunables.chunks_strings.load(std::memory_order_relaxed) != 0);
+  store.set_prefers_chunks(state_.tunables.chunks_strings != 0 && !venue.shard.sweeper_lags);
   // A request that is too large after it has moved a collection runs again without moves.
   ErasureCounts& erasures = venue.shard.erasure_counts;
   const bool may_move =

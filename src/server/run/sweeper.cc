@@ -50,14 +50,16 @@ bool Sweeper::is_due() const {
 }
 
 // Each string that is split may have replaced an earlier one. Surveying four owners for each new id
-// keeps such orphans at a fraction of the live strings.
-bool Sweeper::spend_new_ids() {
+// keeps such orphans at a fraction of the live strings. Splitting pauses while the surveys lag.
+bool Sweeper::spend_new_ids(const Walk& walk) {
   constexpr uint64_t kIdsPerSurvey = kOwnersPerSurvey / 4;
-  constexpr uint64_t kMaximumSavedIds = 1 << 16;
+  constexpr uint64_t kMaximumLagIds = 8192;
   const uint64_t next_id = shard_.ids.peek();
-  const uint64_t saved = std::min(next_id - spent_id_, kMaximumSavedIds);
-  if (server_.tunables.chunks_strings == 0 || saved < kIdsPerSurvey) return false;
-  spent_id_ = next_id - saved + kIdsPerSurvey;
+  if (walk.next_id == 0) spent_id_ = std::max(spent_id_, walk.first_new_id);
+  if (server_.tunables.chunks_strings == 0 || spent_id_ > next_id) spent_id_ = next_id;
+  shard_.sweeper_lags = next_id - spent_id_ > kMaximumLagIds;
+  if (next_id - spent_id_ < kIdsPerSurvey) return false;
+  spent_id_ += kIdsPerSurvey;
   return true;
 }
 
@@ -68,7 +70,9 @@ std::chrono::nanoseconds Sweeper::step() {
   if (shard_.engine().has_history()) correct_expiry_clock(server_, shard_);
   if (!walk || walk->opening != shard_.openings) {
     if (!is_due()) return kSweepInterval;
-    walk = Walk{.opening = shard_.openings, .sequence = shard_.engine().last_visible()};
+    walk = Walk{.opening = shard_.openings,
+                .sequence = shard_.engine().last_visible(),
+                .first_new_id = shard_.ids.peek()};
   }
   const uint64_t begun_ns = steady_ns();
   const Result<bool> found = advance(&*walk);
@@ -79,7 +83,7 @@ std::chrono::nanoseconds Sweeper::step() {
     return kSweepInterval;
   }
   const std::chrono::nanoseconds pause((steady_ns() - begun_ns) *
-                                       (*found || spend_new_ids() ? 1 : kSurveyPauseFactor));
+                                       (spend_new_ids(*walk) || *found ? 1 : kSurveyPauseFactor));
   if (walk->next_id != 0) {
     current_ = walk;
     return pause;

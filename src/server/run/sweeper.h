@@ -31,6 +31,7 @@ class Sweeper {
     uint64_t sequence = UINT64_MAX;
     uint64_t first_expiry_ms = UINT64_MAX;
     uint64_t next_id = 0;
+    uint64_t first_new_id = 0;  // when it began
   };
 
   void schedule(std::chrono::nanoseconds delay);
@@ -40,7 +41,7 @@ class Sweeper {
   bool may_commit() const;
   bool is_due() const;
   // Whether enough ids were taken to pay for one more survey at full speed.
-  bool spend_new_ids();
+  bool spend_new_ids(const Walk& walk);
   // Surveys the next owner records. Returns whether it found work.
   Result<bool> advance(Walk* walk);
   Status remove(std::span<const uint64_t> orphans);
@@ -51,7 +52,7 @@ class Sweeper {
   Shard& shard_;
   Walk completed_;
   std::optional<Walk> current_;
-  uint64_t spent_id_ = 0;
+  uint64_t spent_id_ = shard_.ids.peek();
   StatusCode logged_ = StatusCode::kOk;
   RankBuilder rank_builder_;
   SerialQueue queue_;

@@ -75,6 +75,7 @@ class Shard {
   CollectionIds ids{1};
   RankRequests rank_requests;
   ErasureCounts erasure_counts;
+  std::atomic<bool> sweeper_lags{false};  // no further string is split for chunk-strings
   // These four are constant once clients are served.
   std::shared_ptr<Writer> writer;
   Proposer* proposer = nullptr;     // in a cluster; valid until the writer has stopped
