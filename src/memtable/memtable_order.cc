@@ -37,8 +37,6 @@ constexpr std::size_t kMostHeadedAnew = 64 << 10;
 constexpr std::size_t kRecordsAhead = 16;
 // The keys of a queue share their head, and the older ones all come first.
 constexpr int kStreakBeforeSearch = 2;
-// Stems are first looked for in a merged run of this length.
-constexpr std::size_t kMinimumItemsForStems = 1024;
 
 // Digit by digit, the least significant first (Knuth, TAOCP vol. 3, 5.2.5); stable. A million items
 // take a fifth of the time of std::sort().
@@ -232,7 +230,7 @@ std::shared_ptr<const SortedRuns> MemtableOrder::sorted() {
     next.runs.pop_back();
   }
   // Frequent scans sort too few records at a time for sort() to find stems.
-  if (fresh.size() >= std::max(kMinimumItemsForStems, 2 * items_without_stems_)) {
+  if (fresh.size() >= std::max(kLeastItemsToCount, 2 * items_without_stems_)) {
     items_without_stems_ = fresh.size();
     choose_stems(&fresh, &next);
   }
