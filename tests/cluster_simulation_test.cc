@@ -38,7 +38,14 @@ void run_seeds(Simulate run, uint64_t default_count, const char* replay,
   const uint64_t stride = environment_number("ASHLAR_STRIDE", 1);
   std::map<std::string, uint64_t> totals;
   int failures = 0;
-  for (uint64_t seed = first; seed < first + count && failures < kMaximumFailures; ++seed) {
+  // The rarest event comes in one run of about 35, so it may take further seeds.
+  constexpr uint64_t kMaximumFurtherSeeds = 300;
+  const auto end = [&] {
+    const bool has_all =
+        std::ranges::all_of(events, [&](auto* event) { return totals[event] > 0; });
+    return first + count + (count < 50 || has_all ? 0 : kMaximumFurtherSeeds);
+  };
+  for (uint64_t seed = first; seed < end() && failures < kMaximumFailures; ++seed) {
     Outcome outcome = run(seed, Focus::kNone, false);
     for (const auto& [event, times] : outcome.counts) totals[event] += times;
     if (outcome.failure.empty() && seed % stride == 0 &&
