@@ -47,8 +47,12 @@ std::string_view changed_part(std::string_view old, std::string_view value) {
 
 Status put_with_expiry(Store& store, Key key, Object* entry, uint64_t expires_at_ms) {
   if (entry->type == KeyType::kString && expires_at_ms > kLatestHeadDeadline) {
-    if (entry->is_chunked) ASHLAR_TRY(expand_chunked_head(store, &entry->value));
-    return store.put_string(key, entry->value, expires_at_ms);
+    if (!entry->is_chunked) return store.put_string(key, entry->value, expires_at_ms);
+    ASHLAR_TRY_ASSIGN(const ChunkedHead head, ChunkedHead::decode(entry->value));
+    if (head.length < kHugeValueBytes) {  // a larger one expires at kLatestHeadDeadline
+      ASHLAR_TRY(expand_chunked_head(store, &entry->value));
+      return store.put_string(key, entry->value, expires_at_ms);
+    }
   }
   const uint64_t old_ms = std::exchange(entry->expires_at_ms, expires_at_ms);
   const bool splits = entry->type == KeyType::kString && !entry->is_chunked && old_ms != 0 &&

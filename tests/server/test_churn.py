@@ -196,3 +196,18 @@ def test_moves_take_no_room_from_a_transaction_near_its_limit(start_server):
     send(client, ["MULTI"], *(["SADD", key, "new"] for key in range(6)),
          *(["SET", f"large:{n}", "x" * 100_000] for n in range(36)))
     assert client("EXEC") == [1] * 6 + ["OK"] * 36
+
+
+def test_a_large_copy_works_right_after_a_move(start_server):
+    client = start_server("--memory", "32M").connect()
+    for first in range(0, 6000, 100):
+        send(client, ["SADD", "large", *(f"{n:01000}" for n in range(first, first + 100))])
+    send(client, ["SADD", "small", *(f"{n:024}" for n in range(30)), *range(200)],
+         ["SREM", "small", *range(200)])
+    assert client.pipeline([["SADD", "small", "new"], ["COPY", "large", "copy"]]) == [1, 1]
+    assert client("SCARD", "copy") == 6000
+
+
+def test_the_latest_expiry_does_not_assemble_a_huge_string(client):
+    send(client, ["SETBIT", "k", 160_000_000, 1])
+    assert bytes_written(client, [["PEXPIREAT", "k", 2**63 - 1]]) < 100

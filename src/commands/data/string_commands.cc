@@ -4,6 +4,7 @@
 #include <cmath>
 #include <utility>
 
+#include "base/head_mark.h"
 #include "commands/core/key_events.h"
 #include "commands/core/probes.h"
 #include "commands/data/deadlines.h"
@@ -197,7 +198,7 @@ Status getex(Call& call) {
     return call.store.erase(call.key(1));
   }
   notify(call, kGenericEvent, options.format ? "expire" : "persist");
-  if (object->value.size() > kStringChunkBytes) {
+  if (object->value.size() > kStringChunkBytes && deadline_ms <= kLatestHeadDeadline) {
     ASHLAR_TRY(call.store.load_entry(call.key(1), object.get()));  // it may have a head
   }
   return put_with_expiry(call.store, call.key(1), object.get(), deadline_ms);

@@ -56,11 +56,13 @@ CommandBatch::CommandBatch(Executor* executor, Shard* shard, WriterState* state,
       most_requests_(most_requests),
       most_bytes_(std::min(place == Place::kWriter ? kBatchBytes : kMaximumLoopBatchBytes,
                            venue_.transaction.commit_limit() / kBatchShareOfCommit)),
-      number_(++state->batch_count) {}
+      number_(++state->batch_count),
+      earlier_moves_(shard->erasure_counts.moves()) {}
 
+// After a collection has moved, no later command of the batch could stage (types/staging.h).
 bool CommandBatch::is_full() const {
   return request_count_ >= most_requests_ || venue_.now_ns - venue_.begun_ns > kBatchNs ||
-         has_much_data();
+         has_much_data() || venue_.shard.erasure_counts.moves() != earlier_moves_;
 }
 
 bool CommandBatch::has_much_data() const {

@@ -90,6 +90,7 @@ class CommandBatch {
   const std::size_t most_requests_;
   const std::size_t most_bytes_;
   const uint64_t number_;
+  const uint64_t earlier_moves_;
   std::size_t request_count_ = 0;
   std::size_t write_count_ = 0;
   std::size_t reply_bytes_ = 0;
