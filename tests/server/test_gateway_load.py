@@ -102,14 +102,32 @@ def test_a_duplicate_in_a_batch_fails_alone(cluster, node):
     send(node.gateway(), ["ASH.INDEX", "DROP", "n"])
 
 
-def test_a_pop_does_not_share_the_transaction_of_a_push(cluster, node):
+@pytest.mark.parametrize("taking", ["LPOP Q", "DEL Q", "LREM Q 0 job", "SET Q text", "PEXPIRE Q 0"])
+def test_a_batch_takes_nothing_that_a_blocked_client_is_owed(cluster, node, taking):
     hot, held, queue = cluster.keys[:3]
-    batched = metric(cluster, "gateway_batched_requests_total")
+    worker = node.gateway()
+    worker.send("BLPOP", queue, 10)
+    time.sleep(0.2)  # until it waits on the shard
     with locked(node, [hot, held]):
         queue_up(cluster, [["INCR", hot], ["RPUSH", queue, "job"]])
-        [popper] = queue_up(cluster, [["INCR", hot], ["LPOP", queue]])
-    assert [popper.read(), popper.read()] == [2, b"job"]
-    assert metric(cluster, "gateway_batched_requests_total") == batched
+        [taker] = queue_up(cluster, [["INCR", hot],
+                                     [queue if word == "Q" else word for word in taking.split()]])
+    assert worker.read() == [queue.encode(), b"job"] and taker.read() == 2
+
+
+def test_a_queued_request_runs_under_the_present_rules(cluster, node):
+    hot, held, other = cluster.keys[:3]
+    admin, clients = node.gateway(), [node.gateway(), node.gateway()]
+    send(admin, ["ACL", "SETUSER", "app", "on", "nopass", "~*", "+@all"])
+    with locked(node, [hot, held]):
+        for client, commands in zip(clients, [[["MSET", hot, 1, other, 1], ["PING"]],
+                                              [["INCR", hot], ["SET", other, 2]]]):
+            send(client, ["AUTH", "app", "any"])
+            client.socket.sendall(b"".join(encode(*command) for command in commands))
+        wait_until(lambda: metric(cluster, "gateway_queued_requests") == 2)
+        send(admin, ["ACL", "SETUSER", "app", "-mset", "-set"])
+    assert [str(each.read())[:6] for each in clients * 2] == ["NOPERM", "1", "PONG", "NOPERM"]
+    assert admin("MGET", hot, other) == [b"1", None]
 
 
 def test_a_backlog_drops_all_requests_of_closed_connections(cluster, node):

@@ -48,7 +48,7 @@ class Gateway::Errand : public std::enable_shared_from_this<Errand> {
  private:
   void enqueue();
   void begin_queueing();
-  // False if it has dropped the request.
+  // False if it has dropped or refused the request.
   bool end_queueing();
   void defer(const Deferral& deferral);
   void await_end(const Span::Blocker& blocker);

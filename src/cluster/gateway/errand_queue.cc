@@ -25,7 +25,13 @@ bool Gateway::Errand::end_queueing() {
   waited_ns_ += waited_ns;
   counters().queue_wait_ns += waited_ns;
   --counters().queued;
-  return true;
+  if (id_.attempt != 0 || !client_->route.is_gateway()) return true;
+  const Status refusal = executor_.check_rules(*client_);  // [SRV-5]
+  if (refusal.ok()) return true;
+  hub_.post([self = shared_from_this(), refusal] {
+    if (!self->hub_.is_stopped()) self->fail(refusal);
+  });
+  return false;
 }
 
 // The later requests of a dropped one must not run either [GATE-1].

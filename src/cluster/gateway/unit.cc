@@ -25,13 +25,6 @@ bool may_join_run(const Command& command) {
                       redis::kUnsupported | redis::kPeersOnly);
 }
 
-// In a batch, such a command could take what an earlier unit has pushed for a blocked client.
-bool takes_elements(const Command& command) {
-  static const redis::Categories kAwaited = redis::parse_categories("@list @sortedset");
-  return (command.categories & kAwaited) != 0 &&
-         (command.keys[0].flags & redis::use::kReadDelete) == redis::use::kReadDelete;
-}
-
 // Returns the shard of its keys; null if it has none, or keys of several.
 const ShardView* add_command(const Command& command, redis::Arguments arguments,
                              const Topology& topology, Unit* unit) {
@@ -179,8 +172,7 @@ std::optional<std::size_t> Unit::bytes_in_batch(const redis::Client& client) con
   bool may_share = client.tracker == nullptr && !slots.covers_shard;
   std::size_t bytes = 0;
   for_each_command(client, [&](const Command& command, redis::Arguments arguments) {
-    may_share = may_share && may_join_run(command) && !takes_elements(command) &&
-                !has_hidden_keys(command, arguments);
+    may_share = may_share && may_join_run(command) && !has_hidden_keys(command, arguments);
     for (const std::string_view argument : arguments) bytes += argument.size();
   });
   return may_share ? std::optional(bytes) : std::nullopt;

@@ -2,12 +2,28 @@
 // one transaction serves all of them.
 #include <algorithm>
 #include <iterator>
+#include <map>
 
+#include "base/head_mark.h"
 #include "base/try.h"
 #include "cluster/gateway/tracked_writes.h"
 #include "cluster/gateway/unit_runner.h"
+#include "types/head.h"
 
 namespace ashlar::cluster {
+namespace {
+
+// The number of elements that a blocked client could get from the written key.
+uint64_t awaitable_elements(const WriteSet::Write& write) {
+  using enum redis::KeyType;
+  redis::Head head;
+  const bool is_awaitable = write.kind == EntryKind::kSet && marks_head(write.expires_at_ms) &&
+                            redis::decode_head(write.value, &head).ok() &&
+                            (head.type == kList || head.type == kSortedSet || head.type == kStream);
+  return is_awaitable ? head.size : 0;
+}
+
+}  // namespace
 
 // The transaction's reply holds those of the members, so that its receipt does too.
 class UnitRunner::Group {
@@ -27,7 +43,8 @@ class UnitRunner::Group {
       job.locks.merge(own.locks);
       std::ranges::move(own.keys, std::back_inserter(job.keys));
     }
-    if (deferral != nullptr) choose_anchor(&job);
+    is_from_queue_ = deferral != nullptr;
+    if (is_from_queue_) choose_anchor(&job);
     std::ranges::sort(job.keys);
     job.keys.erase(std::ranges::unique(job.keys).begin(), job.keys.end());
     job.body = [this, held = job.locks](LockedAccess& access, SpanWork* work) {
@@ -39,7 +56,7 @@ class UnitRunner::Group {
     job.observer = observe_tracked_writes(runner_.view_, *first.client.record);
     WriteId id = runner_.lanes_.take();
     // The oldest member of a backlog may have no time left to learn the outcome for the others.
-    const uint64_t deadline_ns = deferral != nullptr ? 0 : route_of(first.client).found.deadline_ns;
+    const uint64_t deadline_ns = is_from_queue_ ? 0 : route_of(first.client).found.deadline_ns;
     Result<SpanWork> work =
         run_span_job(&job, &id, Patience(&runner_.coordinator_, runner_.is_stopping_, deadline_ns));
     if (!redis::is_uncertain(work.status())) runner_.lanes_.give_back(id);
@@ -102,20 +119,37 @@ class UnitRunner::Group {
   }
 
   Status run_members(LockedAccess& access, SpanWork* work) {
+    // Blocked clients are served only after the commit, so no member may take what another has
+    // left for them.
+    std::map<std::string, uint64_t, std::less<>> left_elements;
+    const WriteSet& writes = work->backend->writes();
     for (Part& part : parts_) {
       part.reset();
+      const std::size_t first = writes.journal().size();
+      const auto takes_element = [&](const WriteSet::Write& write) {
+        const auto left = left_elements.find(write.key);
+        if (left == left_elements.end()) return false;
+        const uint64_t elements = awaitable_elements(write);
+        return std::exchange(left->second, std::max(left->second, elements)) > elements;
+      };
       SpanWork own{{}, 0, work->backend};
       Frame frame{.client = part.member.client,
                   .effects = part.effects,
                   .memory_divisor = kUnitMemoryDivisor};
       frame.check = [&] {
         const bool fits = work->reply.size() + own.reply.size() < Receipt::kMaximumReplyBytes / 2;
-        return fits ? Status() : Status::busy("the member has to run alone");
+        return fits && std::ranges::none_of(writes.journal().subspan(first), takes_element)
+                   ? Status()
+                   : Status::busy("the member has to run alone");
       };
       const redis::BatchState before = frame.client;
       const bool has_run = runner_.run_body(frame, part.member.unit, access, &own).ok();
       static_cast<redis::BatchState&>(frame.client) = before;
       ASHLAR_TRY(access.failure());
+      for (const WriteSet::Write& write : writes.journal().subspan(first)) {
+        if (const uint64_t elements = is_from_queue_ ? awaitable_elements(write) : 0; elements > 0)
+          left_elements.insert_or_assign(std::string(write.key), elements);
+      }
       part.awaited = std::move(own.awaited);
       append_prefixed(&work->reply, has_run && part.awaited.empty() ? own.reply : "");
     }
@@ -149,6 +183,7 @@ class UnitRunner::Group {
 
   const UnitRunner& runner_;
   TakeMembers take_members_;
+  bool is_from_queue_ = false;  // or else the members are blocking pops
   std::vector<Part> parts_;
   std::vector<Member> members_;  // of the parts
 };

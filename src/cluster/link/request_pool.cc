@@ -1,6 +1,5 @@
 #include "cluster/link/request_pool.h"
 
-#include <optional>
 #include <thread>
 #include <utility>
 
@@ -10,6 +9,7 @@ namespace ashlar::cluster {
 namespace {
 
 constexpr std::size_t kMaximumRequestThreads = 4096;
+constexpr uint64_t kLateAnswerNs = 25'000'000;
 // The running tasks may be waiting for something that a resuming one holds, such as a Lua state.
 constexpr std::chrono::seconds kResumeTimeout{1};
 
@@ -83,21 +83,12 @@ bool ThreadSignal::block_until(uint64_t deadline_ns) {
 }
 
 bool ThreadSignal::wait_until(uint64_t deadline_ns, WaitKind kind) {
-  RequestPool* const pool = pool_of_thread;
-  if (kind == WaitKind::kWithMemory || pool == nullptr) return block_until(deadline_ns);
-  const uint64_t begun_ns = redis::steady_ns();
-  const auto late_ns = [&] {
-    return std::min(deadline_ns, begun_ns + pool->lateness_.late_after_ns(pool->paused_));
-  };
-  bool is_set = false;
-  while (kind == WaitKind::kRoundTrip && !is_set && redis::steady_ns() < late_ns())
-    is_set = block_until(late_ns());
-  std::optional<RequestPool::Pause> pause;
-  if (!is_set) pause.emplace();
-  is_set = is_set || block_until(deadline_ns);
-  if (is_set && kind == WaitKind::kRoundTrip)
-    pool->lateness_.note_answer(redis::steady_ns() - begun_ns);
-  return is_set;
+  if (kind == WaitKind::kWithMemory) return block_until(deadline_ns);
+  if (kind == WaitKind::kRoundTrip &&
+      block_until(std::min(deadline_ns, redis::steady_ns() + kLateAnswerNs)))
+    return true;
+  const RequestPool::Pause pause;
+  return block_until(deadline_ns);
 }
 
 void pause_request(std::chrono::nanoseconds time) {

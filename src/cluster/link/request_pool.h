@@ -1,7 +1,6 @@
 // The threads of the requests that wait for other nodes.
 #pragma once
 
-#include <atomic>
 #include <condition_variable>
 #include <deque>
 #include <functional>
@@ -11,28 +10,6 @@
 #include "env/worker_pool.h"
 
 namespace ashlar::cluster {
-
-// Decides when a request that waits for an answer gives up its place. Under overload all answers
-// are slow, and further threads would only slow them more. So once many requests have given up
-// their places, an answer is late only if it takes much longer than the recent ones.
-//
-// Threads: any. Concurrent samples may be lost.
-class LateAnswerPolicy {
- public:
-  static constexpr uint64_t kMinimumNs = 25'000'000;
-  static constexpr uint64_t kMaximumNs = 1'000'000'000;
-  static constexpr std::size_t kManyPaused = 64;
-
-  void note_answer(uint64_t waited_ns) {
-    late_ns_ = (15 * late_ns_ + std::min(4 * waited_ns, kMaximumNs)) / 16;
-  }
-  uint64_t late_after_ns(std::size_t paused) const {
-    return paused < kManyPaused ? kMinimumNs : std::max(kMinimumNs, late_ns_.load());
-  }
-
- private:
-  std::atomic<uint64_t> late_ns_{0};
-};
 
 // A request needs one of a few *places* to run, which bounds their memory. It gives its place up
 // while it waits, so requests for a stuck shard keep no others from running. It keeps its thread.
@@ -59,8 +36,6 @@ class RequestPool {
   void submit(std::function<void()> task);
 
  private:
-  friend class ThreadSignal;
-
   void fill_places() ASHLAR_REQUIRES(mutex_);
   void work(std::function<void()> task);
 
@@ -69,9 +44,8 @@ class RequestPool {
   std::condition_variable place_freed_;
   std::deque<std::function<void()>> queue_ ASHLAR_GUARDED_BY(mutex_);
   std::size_t running_ ASHLAR_GUARDED_BY(mutex_) = 0;
-  std::atomic<std::size_t> paused_{0};                  // changes under the mutex
+  std::size_t paused_ ASHLAR_GUARDED_BY(mutex_) = 0;
   std::size_t resuming_ ASHLAR_GUARDED_BY(mutex_) = 0;  // of those; they go before the queue
-  LateAnswerPolicy lateness_;
   WorkerPool threads_;
 };
 
