@@ -1,15 +1,12 @@
 // The pages of a query that were fetched ahead of its reader.
 #pragma once
 
-#include <cstdint>
-#include <deque>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "ashlar/result.h"
-#include "env/env.h"
+#include "env/posix/spool.h"
 
 namespace ashlar::remote {
 
@@ -19,22 +16,19 @@ struct FetchedPage {
   std::vector<std::string> elements{};
 };
 
-// The newest page is in memory, and the others are in an unnamed temporary file.
+// The newest page is in memory, and the others are spooled.
 //
 // Threads: one at a time.
 class PageQueue {
  public:
   bool empty() const { return !newest_; }
-  // Both fail only with the errors of that file.
+  // Both fail only with the errors of Spool.
   Status push(FetchedPage page);
   Status pop(FetchedPage* page);
 
  private:
-  Status spill(const FetchedPage& page);
-
   std::optional<FetchedPage> newest_;
-  std::unique_ptr<File> file_;
-  std::deque<uint64_t> bounds_{0};  // the offsets of the pages in the file, and of their end
+  SpooledQueue older_;
 };
 
 }  // namespace ashlar::remote

@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "env/posix/spool.h"
 #include "tools/import/read_buffer.h"
-#include "tools/io/spool.h"
 
 namespace ashlar::tools {
 

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "ashlar/status.h"
+#include "env/posix/spool.h"
 #include "tools/io/output.h"
-#include "tools/io/spool.h"
 
 namespace ashlar::tools {
 

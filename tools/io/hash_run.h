@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "ashlar/result.h"
-#include "tools/io/spool.h"
+#include "env/posix/spool.h"
 
 namespace ashlar::tools {
 

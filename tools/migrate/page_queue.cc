@@ -14,7 +14,7 @@ Status PageQueue::push(std::vector<redis::Element> page) {
     first_ = std::move(page);
     return {};
   }
-  std::string bytes(sizeof(uint64_t), '\0');
+  std::string bytes;
   for (const redis::Element& element : page) {
     append_fixed(&bytes, std::bit_cast<uint64_t>(element.score));
     append_varint(&bytes, element.id.ms);
@@ -26,17 +26,12 @@ Status PageQueue::push(std::vector<redis::Element> page) {
     append_varint(&bytes, element.texts.size());
     for (const std::string& text : element.texts) append_prefixed(&bytes, text);
   }
-  store<uint64_t>(bytes.data(), bytes.size() - sizeof(uint64_t));
-  return spool_.append(bytes);
+  return later_.push(bytes);
 }
 
 Result<std::vector<redis::Element>> PageQueue::pop() {
   if (!first_.empty() || empty()) return std::exchange(first_, {});
-  std::string bytes(sizeof(uint64_t), '\0');
-  ASHLAR_TRY(spool_.read(read_offset_, bytes.data(), bytes.size()));
-  bytes.resize(load<uint64_t>(bytes.data()));
-  ASHLAR_TRY(spool_.read(read_offset_ + sizeof(uint64_t), bytes.data(), bytes.size()));
-  read_offset_ += sizeof(uint64_t) + bytes.size();
+  ASHLAR_TRY_ASSIGN(const std::string bytes, later_.pop());
   std::vector<redis::Element> page;
   ByteReader reader(bytes);
   while (reader.ok() && reader.left() > 0) {

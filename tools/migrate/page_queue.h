@@ -1,11 +1,10 @@
 // The pages of a collection, between reading it from Redis and storing it.
 #pragma once
 
-#include <cstdint>
 #include <vector>
 
 #include "ashlar/result.h"
-#include "tools/io/spool.h"
+#include "env/posix/spool.h"
 #include "types/elements.h"
 
 namespace ashlar::tools::migrate {
@@ -17,14 +16,13 @@ class PageQueue {
  public:
   // An empty page is dropped. Call it only before the first pop().
   Status push(std::vector<redis::Element> page);
-  bool empty() const { return first_.empty() && read_offset_ == spool_.size(); }
+  bool empty() const { return first_.empty() && later_.empty(); }
   // No elements if the queue is empty.
   Result<std::vector<redis::Element>> pop();
 
  private:
   std::vector<redis::Element> first_;
-  Spool spool_;
-  uint64_t read_offset_ = 0;
+  SpooledQueue later_;
 };
 
 }  // namespace ashlar::tools::migrate

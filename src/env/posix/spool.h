@@ -3,23 +3,21 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
-#include "ashlar/status.h"
+#include "env/env.h"
 
-namespace ashlar::tools {
+namespace ashlar {
 
-// Holds 2 MiB in memory by default. More goes to an unlinked file in $TMPDIR, or else /tmp.
+// Holds 2 MiB in memory by default. More goes to Env::open_temporary_file() of the real Env.
 //
-// Threads: one.
+// Threads: one at a time.
 class Spool {
  public:
   Spool() = default;
   explicit Spool(std::size_t memory_bytes) : memory_bytes_(memory_bytes) {}
-  ~Spool();
-  Spool(const Spool&) = delete;
-  Spool& operator=(const Spool&) = delete;
 
   uint64_t size() const { return file_bytes_ + tail_.size(); }
 
@@ -29,12 +27,25 @@ class Spool {
   Status read(uint64_t offset, char* to, std::size_t bytes) const;
 
  private:
-  Status write_tail();
+  Status write(std::string_view bytes);
 
   std::size_t memory_bytes_ = std::size_t{2} << 20;
-  int descriptor_ = -1;
+  std::unique_ptr<File> file_;
   uint64_t file_bytes_ = 0;
   std::string tail_;  // the bytes after those in the file
 };
 
-}  // namespace ashlar::tools
+// A queue of records in a Spool, whose errors it has.
+class SpooledQueue {
+ public:
+  bool empty() const { return next_ == spool_.size(); }
+  Status push(std::string_view record);
+  // Not if it is empty.
+  Result<std::string> pop();
+
+ private:
+  Spool spool_;
+  uint64_t next_ = 0;
+};
+
+}  // namespace ashlar
