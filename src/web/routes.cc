@@ -132,14 +132,20 @@ std::optional<HttpResponse> login_refusal(const HttpRequest& request,
 // `work` takes the exchange and the time of its arrival, and returns the response.
 template <typename Work>
 void submit_to(TaskPool& pool, const std::shared_ptr<Exchange>& exchange, Work work) {
-  const bool is_taken = pool.submit([exchange, work = std::move(work), begun = Clock::now()] {
+  if (pool.tasks >= pool.most_tasks) return exchange->respond(busy_response());
+  ++pool.tasks;
+  pool.threads.submit([&pool, exchange, work = std::move(work), begun = Clock::now()] {
     try {
       exchange->respond(work(*exchange, begun));
     } catch (const std::bad_alloc&) {
       exchange->respond(HttpResponse::error(HttpStatus::kUnavailable, "out of memory"));
     }
+    --pool.tasks;
   });
-  if (!is_taken) exchange->respond(busy_response());
+}
+
+TaskPool new_pool(TimerThread* timers, std::size_t threads, std::size_t most_tasks) {
+  return {.most_tasks = most_tasks, .threads = {timers, {"ashlar-admin", threads, threads}}};
 }
 
 template <typename Work>
@@ -155,9 +161,9 @@ Admission on_pool(TaskPool& pool, std::size_t most_body_bytes, Work work) {
 Routes::Routes(redis::Server& server)
     : server_(server),
       guard_(server.state().settings.admin.hosts, server.state().tls != nullptr),
-      monitoring_pool_(kMonitoringThreads, kMonitoringTasks),
-      login_pool_(kLoginThreads, kLoginTasks),
-      command_pool_(kCommandThreads, kCommandTasks) {}
+      monitoring_pool_(new_pool(&timers_, kMonitoringThreads, kMonitoringTasks)),
+      login_pool_(new_pool(&timers_, kLoginThreads, kLoginTasks)),
+      command_pool_(new_pool(&timers_, kCommandThreads, kCommandTasks)) {}
 
 Routes::~Routes() {
   phase_.begin_stopping();

@@ -1,6 +1,7 @@
 // What the admin port answers on each path.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <map>
@@ -9,15 +10,21 @@
 #include <string>
 #include <string_view>
 
+#include "env/worker_pool.h"
 #include "server/server.h"
 #include "web/http_connection.h"
 #include "web/origin_guard.h"
 #include "web/server_phase.h"
 #include "web/sessions.h"
-#include "web/task_pool.h"
 #include "web/user_link.h"
 
 namespace ashlar::web {
+
+struct TaskPool {
+  const std::size_t most_tasks;  // queued or running; further requests are refused
+  std::atomic<std::size_t> tasks{0};
+  WorkerPool threads;
+};
 
 // Monitoring, logins and commands each have threads of their own, so that none starves another.
 //
@@ -54,6 +61,7 @@ class Routes {
   Sessions sessions_;
   ServerPhase phase_;
   std::multimap<std::string, std::weak_ptr<Exchange>> logins_;  // in progress, by client's host
+  TimerThread timers_;
   // Last, because their tasks use the fields above.
   TaskPool monitoring_pool_;
   TaskPool login_pool_;
