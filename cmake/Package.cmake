@@ -69,7 +69,7 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS nlohmann-json3-dev)
 ashlar_package(program ashlar database "command-line program"
   "This package contains the ashlar program: a shell, queries, import and export,
 backup and repair, for a database folder or a running server."
-  BUNDLES libcli11-dev nlohmann-json3-dev libfmt-dev)
+  BUNDLES libcli11-dev libfmt-dev)
 # OpenSSL is loaded at run time, so dpkg-shlibdeps does not see it.
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS "libssl3 | libssl3t64")
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_RECOMMENDS "libssl3 | libssl3t64")
@@ -79,7 +79,7 @@ set(CPACK_DEBIAN_PROGRAM_PACKAGE_SUGGESTS "ashlar-server, libashlar-dev, rclone"
 ashlar_package(server ashlar-server database "server"
   "This package contains the server, which speaks the Redis protocol, with
 replication, a Raft cluster, metrics, a web console and a systemd unit."
-  BUNDLES libcli11-dev nlohmann-json3-dev libasio-dev libboost1.*-dev libtomlplusplus-dev
+  BUNDLES libcli11-dev libasio-dev libboost1.*-dev libtomlplusplus-dev
     libfmt-dev libspdlog-dev prometheus-cpp-dev)
 if(ASHLAR_HAS_BRIDGE)
   list(APPEND CPACK_ASHLAR_SERVER_BUNDLES golang-1.*-src golang-etcd-server-dev

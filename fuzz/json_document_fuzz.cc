@@ -74,6 +74,12 @@ void check_routes(std::string_view text) {
   const auto parsed = parse_json(text);
   const auto routed = routes.parse(text);
   ASHLAR_CHECK(routed.ok() == parsed.ok() && check_json_document(text).ok() == parsed.ok());
+  const std::optional<JsonFault> fault = find_grammar_fault(text);
+  const std::string_view refusal = parsed.status().message();
+  const bool is_refused_as_document =
+      refusal.ends_with("in one object") || refusal.find("nested deeper") != std::string_view::npos;
+  ASHLAR_CHECK(is_refused_as_document || fault.has_value() != parsed.ok());
+  ASHLAR_CHECK(!fault || fault->offset <= text.size());
   if (!parsed.ok()) return;
   for (const KeptSpelling kept : {KeptSpelling::kNumbers, KeptSpelling::kAll}) {
     ASHLAR_CHECK(to_json(*routed, kept) == to_json(*parsed, kept));

@@ -1,9 +1,8 @@
 # The `ashlar` program. All but main() is a library, so that its parts can be tested.
 #
-# CLI11 and nlohmann-json are headers; libedit reads lines; fmt prints; ICU knows how wide
-# a character is, and converts encodings; zlib reads and writes gzip.
+# CLI11 is headers only; libedit reads lines; fmt prints; ICU knows how wide a character is, and
+# converts encodings; zlib reads and writes gzip.
 ashlar_dependency(libedit libedit)
-ashlar_dependency(nlohmann_json nlohmann_json)
 ashlar_dependency(cli11 CLI11)
 ashlar_dependency(fmt fmt)
 ashlar_dependency(zlib zlib)
@@ -30,7 +29,7 @@ list(REMOVE_ITEM sources ${io_sources} ${import_sources})
 add_library(ashlar_tools_io STATIC ${io_sources})
 target_include_directories(ashlar_tools_io PUBLIC ${root})
 target_link_libraries(ashlar_tools_io PRIVATE ashlar_flags ashlar_connect PUBLIC ashlar_api ashlar_types
-  ashlar_dep_nlohmann_json ashlar_dep_fmt ashlar_dep_icu ashlar_dep_zlib)
+  ashlar_dep_fmt ashlar_dep_icu ashlar_dep_zlib)
 ashlar_optimize(ashlar_tools_io PROGRAMS_ONLY)
 
 add_library(ashlar_tools_import STATIC ${import_sources})

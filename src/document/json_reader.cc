@@ -45,6 +45,12 @@ class JsonReader {
     }
     return error_;
   }
+  std::optional<JsonFault> check_grammar() {
+    const bool is_valid =
+        pass_any_value() && (at_end() || fail(at_, "something follows the value"));
+    if (!is_utf8(text_.substr(0, at_))) return JsonFault{first_invalid_utf8(text_), "not UTF-8"};
+    return is_valid ? std::nullopt : std::optional(JsonFault{at_, reason_});
+  }
   // After read(nullptr).
   const LocatedMember& located() const { return located_; }
 
@@ -92,6 +98,7 @@ class JsonReader {
   }
 
   [[gnu::noinline]] bool fail(std::size_t offset, std::string_view what) {
+    reason_ = what;
     error_ = Status::invalid_argument("not JSON at offset " + std::to_string(offset) + ": " +
                                       std::string(what));
     return false;
@@ -262,6 +269,40 @@ class JsonReader {
     return token.value();
   }
 
+  // Without recursion. After a failure, at_ is at the fault.
+  bool pass_any_value() {
+    for (std::string closers;;) {
+      skip_blanks();
+      if (closers.ends_with('}') && !pass_name()) return false;
+      if (peek() == '{' || peek() == '[') {
+        closers.push_back(text_[at_++] == '{' ? '}' : ']');
+        skip_blanks();
+        if (peek() != closers.back()) continue;
+      } else if (!pass_scalar()) {
+        return false;
+      }
+      for (skip_blanks(); !closers.empty() && take(closers.back()); skip_blanks())
+        closers.pop_back();
+      if (closers.empty()) return true;
+      if (!take(',')) return fail(at_, std::string("expected ',' or '") + closers.back() + "'");
+    }
+  }
+
+  bool pass_name() {
+    if (peek() != '"') return fail(at_, "expected a name in double quotes");
+    if (!read_string(nullptr)) return false;
+    skip_blanks();
+    if (!take(':')) return fail(at_, "expected ':'");
+    skip_blanks();
+    return true;
+  }
+
+  bool pass_scalar() {
+    if (peek() == '"') return read_string(nullptr);
+    return take_word("true") || take_word("false") || take_word("null") || take_number() ||
+           fail(at_, "expected a value");
+  }
+
   bool read_string(JsonValue* out) {
     Token token;
     if (!take_string(&token)) return false;
@@ -331,6 +372,7 @@ class JsonReader {
   std::vector<Name> names_;   // of the members read so far of all open objects
   LocatedMember located_;
   Status error_;
+  std::string reason_;  // of error_
 };
 
 }  // namespace
@@ -343,6 +385,10 @@ Result<JsonValue> read_json(std::string_view text, const JsonReading& reading) {
 
 Status check_json_document(std::string_view text) {
   return JsonReader(text, {}).read(nullptr);
+}
+
+std::optional<JsonFault> find_grammar_fault(std::string_view text) {
+  return JsonReader(text, {}).check_grammar();
 }
 
 Result<LocatedMember> locate_member(std::string_view text, const WantedParts::Node& wanted) {

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "ashlar/result.h"
@@ -25,6 +27,13 @@ Result<JsonValue> read_json(std::string_view text, const JsonReading& reading);
 
 // The kInvalidArgument that parse_json() would give, if any. Builds no values.
 Status check_json_document(std::string_view text);
+
+struct JsonFault {
+  std::size_t offset = 0;
+  std::string reason;
+};
+// Checks only the grammar and the encoding: a name may stand twice, and any depth is allowed.
+std::optional<JsonFault> find_grammar_fault(std::string_view text);
 
 struct LocatedMember {
   std::string_view value;   // a part of the text; empty if there is no such member

@@ -257,8 +257,9 @@ bool CsvColumns::append_cell(std::string_view cell, ColumnType type, std::string
     return is_true || equal_ignoring_case(cell, "false");
   }
   if (type == ColumnType::kJson) {
+    if (!check_json_document(cell).ok()) return false;
     *out += compact_json(cell);
-    return check_json_document(cell).ok();
+    return true;
   }
   const auto number =
       read_cell_number(cell, type == ColumnType::kCommaNumber ? ',' : '.', /*accepts_codes=*/true);

@@ -1,6 +1,5 @@
 #include "tools/import/json_fault.h"
 
-#include <algorithm>
 #include <array>
 
 #include "document/utf8.h"
@@ -8,9 +7,6 @@
 
 namespace ashlar::tools {
 namespace {
-
-// The parser quotes the token that it read last, which may be a whole document.
-constexpr std::size_t kLongestParserReason = 240;
 
 struct Mistake {
   std::array<std::string_view, 6> starts;
@@ -80,12 +76,8 @@ JsonFault find_json_fault(std::string_view text, const TextInput& input) {
   JsonFault fault{0, "an object is expected"};
   if (is_object) (void)check_json(text, &fault);
   if (find_mistake(text, &fault)) return fault;
-  // The parser stops within the three bytes after the start of a bad sequence.
   if (const std::size_t bad = first_invalid_utf8(text); bad < text.size() && bad <= fault.offset) {
     return {bad, input.encoding_problem(text[bad])};
-  }
-  if (fault.reason.size() > kLongestParserReason) {
-    fault.reason.resize(std::min(fault.reason.find("; last read"), kLongestParserReason));
   }
   if (is_object && fault.offset >= text.size()) fault.reason += "; is the object cut short?";
   return fault;

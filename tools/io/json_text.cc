@@ -3,18 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
-#include "document/json_number.h"
-#include "document/json_reader.h"
 #include "document/json_string.h"
+#include "document/utf8.h"
 #include "tools/io/text.h"
 
 namespace ashlar::tools {
 
 namespace {
-
-using Json = nlohmann::json;
 
 constexpr std::string_view kReset = "\x1b[0m";
 constexpr std::string_view kNameColor = "\x1b[34m";
@@ -31,45 +27,6 @@ bool is_open(char c) {
 bool is_close(char c) {
   return c == '}' || c == ']';
 }
-
-// Accepts every event, and remembers where and why parsing failed.
-class Checker final : public nlohmann::json_sax<Json> {
- public:
-  bool null() override { return true; }
-  bool boolean(bool) override { return true; }
-  bool number_integer(number_integer_t) override { return true; }
-  bool number_unsigned(number_unsigned_t) override { return true; }
-  bool number_float(number_float_t, const string_t&) override { return true; }
-  bool string(string_t&) override { return true; }
-  bool binary(binary_t&) override { return true; }
-  bool start_object(std::size_t) override { return true; }
-  bool key(string_t&) override { return true; }
-  bool end_object() override { return true; }
-  bool start_array(std::size_t) override { return true; }
-  bool end_array() override { return true; }
-  bool parse_error(std::size_t position, const std::string&, const Json::exception& e) override {
-    std::string_view reason = e.what();
-    // "[json.exception.…] parse error at line 1, column 5: syntax error …"
-    if (const auto colon = reason.find(": "); colon != std::string_view::npos) {
-      reason.remove_prefix(colon + 2);
-    } else if (const auto bracket = reason.find("] "); bracket != std::string_view::npos) {
-      reason.remove_prefix(bracket + 2);
-    }
-    column_ = position;
-    reason_ = reason;
-    constexpr int kNumberOverflow = 406;
-    met_large_number_ = e.id == kNumberOverflow;
-    return false;
-  }
-  Status report(JsonFault* fault) const { return report_fault(column_, reason_, fault); }
-  // Whether parsing ended at a number that is beyond a double.
-  bool met_large_number() const { return met_large_number_; }
-
- private:
-  std::size_t column_ = 0;
-  std::string reason_;
-  bool met_large_number_ = false;
-};
 
 std::size_t string_extent(std::string_view text) {
   for (std::size_t at = 1; at < text.size(); ++at) {
@@ -113,28 +70,6 @@ void for_each_token(std::string_view text, Visit visit) {
     rest = skip(rest.substr(token.size()));
     visit(token, rest);
   }
-}
-
-// The same text with a zero, behind blanks, in place of each number.
-std::string without_numbers(std::string_view text) {
-  std::string out(text);
-  for_each_token(text, [&](std::string_view token, std::string_view) {
-    if (!spell_number(token)) return;
-    const auto at = static_cast<std::size_t>(token.data() - text.data());
-    out.replace(at, token.size() - 1, token.size() - 1, ' ');
-    out[at + token.size() - 1] = '0';
-  });
-  return out;
-}
-
-// The same text with a plain character in place of each escaped surrogate.
-std::string without_surrogates(std::string_view text) {
-  std::string out(text);
-  for (std::size_t at = 0; (at = text.find('\\', at)) != std::string_view::npos; at += 2) {
-    const std::string_view escape = text.substr(at, 3);
-    if (escape == "\\ud" || escape == "\\uD") out[at + 2] = '1';
-  }
-  return out;
 }
 
 std::string_view color_of(std::string_view token, bool is_name) {
@@ -192,35 +127,20 @@ Status report_fault(std::size_t column, std::string_view reason, JsonFault* faul
 }
 
 Status check_json(std::string_view text, JsonFault* fault) {
-  // The engine's parser is several times faster, but it also refuses JSON that is not a document.
-  if (check_json_document(text).ok()) return {};
-  // The parser would skip a byte order mark, which is no part of JSON.
+  const std::optional<JsonFault> found = find_grammar_fault(text);
+  if (!found) return {};
   if (text.starts_with("\xef\xbb\xbf")) {
     return report_fault(1, "a byte order mark; remove it", fault);
   }
-  // It would also take a zero byte for the end, and pass over what follows.
-  if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos) {
-    return report_fault(zero + 1, "a zero byte", fault);
-  }
-  // JSON's grammar allows a lone surrogate, and the engine accepts it.
-  if (has_lone_surrogate(text)) return check_json(without_surrogates(text), fault);
-  Checker checker;
-  if (Json::sax_parse(text.begin(), text.end(), &checker)) return {};
-  if (checker.met_large_number()) {
-    // JSON has no largest number, and the engine keeps the text of those that no double can hold.
-    const std::string rest = without_numbers(text);
-    if (Json::sax_parse(rest.begin(), rest.end(), &checker)) return {};
-  }
-  return checker.report(fault);
+  const std::string_view rest = text.substr(found->offset);
+  if (rest.starts_with('\0')) return report_fault(found->offset + 1, "a zero byte", fault);
+  // The column of a misplaced string is that of its closing quote.
+  const std::size_t width = rest.starts_with('"') ? string_extent(rest) : 1;
+  return report_fault(found->offset + std::max<std::size_t>(width, 1), found->reason, fault);
 }
 
 bool is_json(std::string_view text) {
-  // Most values that are not JSON show it in their first byte, at no cost.
-  if (text.empty()) return false;
-  if (std::string_view("{[\"-0123456789tfn \t\r\n").find(text[0]) == std::string_view::npos) {
-    return false;
-  }
-  return check_json(text).ok();
+  return !find_grammar_fault(text);
 }
 
 std::size_t json_extent(std::string_view text) {
@@ -243,19 +163,7 @@ std::size_t json_extent(std::string_view text) {
 }
 
 std::string compact_json(std::string_view text) {
-  std::string out;
-  out.reserve(text.size());
-  std::size_t copied = 0;
-  for (std::size_t at = 0; at < text.size();) {
-    if (text[at] == '"') {
-      at += std::max<std::size_t>(1, string_extent(text.substr(at)));
-    } else if (is_space(text[at++])) {
-      out.append(text.substr(copied, at - 1 - copied));
-      copied = at;
-    }
-  }
-  out.append(text.substr(copied));
-  return out;
+  return to_json(JsonValue::unparsed(text), KeptSpelling::kAll);
 }
 
 bool is_compact_json(std::string_view text) {
@@ -308,7 +216,18 @@ std::string show_json(std::string_view text, JsonStyle style) {
 }
 
 std::string json_string(std::string_view text) {
-  return Json(text).dump(-1, ' ', false, Json::error_handler_t::replace);
+  std::string json;
+  if (is_utf8(text)) {
+    append_json_string(text, &json);
+    return json;
+  }
+  std::string valid;
+  for (std::size_t bad = 0; (bad = first_invalid_utf8(text)) < text.size();) {
+    valid.append(text.substr(0, bad)).append("\ufffd");
+    text.remove_prefix(bad + 1);
+  }
+  append_json_string(valid.append(text), &json);
+  return json;
 }
 
 }  // namespace ashlar::tools

@@ -7,13 +7,9 @@
 #include <string_view>
 
 #include "ashlar/status.h"
+#include "document/json_reader.h"
 
 namespace ashlar::tools {
-
-struct JsonFault {
-  std::size_t offset = 0;
-  std::string reason;
-};
 
 // Returns kInvalidArgument with "column N: reason", and fills `fault` unless it is null.
 Status report_fault(std::size_t column, std::string_view reason, JsonFault* fault);
@@ -60,7 +56,7 @@ struct JsonStyle {
 };
 std::string show_json(std::string_view text, JsonStyle style);
 
-// `text`, valid UTF-8, as a JSON string with its quotes.
+// `text` as a JSON string with its quotes. Bytes that are not UTF-8 become U+FFFD.
 std::string json_string(std::string_view text);
 
 }  // namespace ashlar::tools

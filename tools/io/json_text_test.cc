@@ -41,6 +41,20 @@ TEST(JsonText, NumbersAreJsonHoweverLarge) {
   EXPECT_FALSE(is_json("1e999x"));
 }
 
+TEST(JsonText, JsonThatIsNoDocumentIsStillJson) {
+  constexpr std::size_t kDepth = 1'000'000;
+  EXPECT_TRUE(is_json(std::string(kDepth, '[') + std::string(kDepth, ']')));
+  EXPECT_TRUE(is_json(R"( {"a": [], "a": {"a": {}}} )"));
+  for (const char* no : {"[}", "{]", "{\"a\"}", "{\"a\":}", "{1:2}", "[1,]", "[,1]", "[1]]", "1 2",
+                         "truefalse", "-", "1.", "\"\\x\"", "[\"\xc3\", x]"}) {
+    EXPECT_FALSE(is_json(no)) << no;
+  }
+}
+
+TEST(JsonText, AStringIsAlwaysUtf8) {
+  EXPECT_EQ(json_string("\u00e9\"\n\x01\xff"), "\"\u00e9\\\"\\n\\u0001\ufffd\"");
+}
+
 TEST(JsonText, ShowsOnOneLineOrSeveral) {
   const char* text = R"({"a":[1,{}],"b":[],"c":"x"})";
   EXPECT_EQ(show_json(text, {}), R"({"a": [1, {}], "b": [], "c": "x"})");
