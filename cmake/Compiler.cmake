@@ -84,10 +84,10 @@ elseif(ASHLAR_SANITIZE)
   message(FATAL_ERROR "ASHLAR_SANITIZE is '${ASHLAR_SANITIZE}'; it may be address or thread")
 endif()
 
-# ashlar_optimize(TARGET [HOT|COLD|UNUSED] [PROGRAMS_ONLY]): sets how much a library is optimised, and gives
+# ashlar_optimize(TARGET [HOT|COLD] [PROGRAMS_ONLY]): sets how much a library is optimised, and gives
 # it the precompiled header for that setting. The options are those of ashlar_layer().
 function(ashlar_optimize target)
-  cmake_parse_arguments(CODE "HOT;COLD;UNUSED;PROGRAMS_ONLY" "" "" ${ARGN})
+  cmake_parse_arguments(CODE "HOT;COLD;PROGRAMS_ONLY" "" "" ${ARGN})
   set(option "")
   if(ASHLAR_SANITIZE)
     # Optimising this code takes longer than its tests run.
@@ -95,10 +95,7 @@ function(ashlar_optimize target)
       set(option $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0>)
     endif()
   elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
-    if(CODE_UNUSED)
-      target_compile_options(${target} PRIVATE -O0)
-      return()
-    elseif(CODE_COLD)
+    if(CODE_COLD)
       set(option -O1)
     elseif(NOT CODE_HOT)
       set(option -O2)

@@ -9,16 +9,15 @@ set_property(GLOBAL PROPERTY ASHLAR_LAYERS "")
 set(ASHLAR_SYSTEM_LIBRARIES ashlar_dep_isal ashlar_dep_xxhash ashlar_dep_lz4 ashlar_dep_zstd
   ashlar_dep_snappy ashlar_dep_simdjson ashlar_dep_re2 ashlar_dep_icu Threads::Threads)
 
-# ashlar_layer(NAME DEPS below... [ONE_THREAD] [HOT|COLD|UNUSED] [PROGRAMS_ONLY]): every .cc in
+# ashlar_layer(NAME DEPS below... [ONE_THREAD] [HOT|COLD] [PROGRAMS_ONLY]): every .cc in
 # src/NAME, and NAME_test from every _test.cc.
 # ONE_THREAD: the tests start no threads, and are left out under ThreadSanitizer.
 # HOT: sets, gets or range scans run through the layer, so it is compiled with -O3, not -O2.
 # COLD: little processor time is spent in the layer, so it is compiled with -O1.
-# UNUSED: no request runs through it in this configuration, so it is not optimised.
 # PROGRAMS_ONLY: it is left out of the installed library.
 # EXCEPT FILE...: these sources are left out.
 function(ashlar_layer name)
-  cmake_parse_arguments(LAYER "ONE_THREAD;HOT;COLD;UNUSED;PROGRAMS_ONLY" "" "DEPS;EXCEPT" ${ARGN})
+  cmake_parse_arguments(LAYER "ONE_THREAD;HOT;COLD;PROGRAMS_ONLY" "" "DEPS;EXCEPT" ${ARGN})
   set(folder ${PROJECT_SOURCE_DIR}/src/${name})
   set(root ${PROJECT_BINARY_DIR}/include-roots/${name})
   file(MAKE_DIRECTORY ${root})
