@@ -18,10 +18,11 @@ from serving.wire import Answer, Connection
 NAMES = ["bullmq", *WORKLOADS]
 CHURN_UNITS = 200_000
 UNITS_PER_PIPELINE = 100
-# A slice has this many units for each of --seconds.
-UNITS_PER_SECOND = 100 * CONNECTIONS
-JOBS_PER_SECOND = 1000
-KVROCKS_SECONDS = 10
+# A slice is shorter than the second after which Ashlar counts as idle, and shrinks its WAL's ring.
+UNITS_PER_SLICE = 100 * CONNECTIONS
+JOBS_PER_SLICE = 1000
+KVROCKS_CHURN_SECONDS = 10
+KVROCKS_SLICE_SECONDS = 0.3
 BULLMQ = """
     const { Queue, Worker } = require("bullmq");
     const [port, jobs] = process.argv.slice(1).map(Number);
@@ -58,9 +59,9 @@ def shape_of(answer: Answer) -> str:
     return type(answer).__name__ + "".join(kinds)
 
 
-def rounds(engine: Engine, count: int) -> Iterator[int]:
-    """Kvrocks gets fewer after some seconds, since it would take many minutes for some."""
-    deadline = time.monotonic() + KVROCKS_SECONDS
+def rounds(engine: Engine, count: int, seconds: float) -> Iterator[int]:
+    """Kvrocks gets fewer after so many seconds, since it would take many minutes for some."""
+    deadline = time.monotonic() + seconds
     return itertools.takewhile(lambda _: engine.title != "Kvrocks" or time.monotonic() < deadline,
                                range(count))
 
@@ -70,7 +71,7 @@ def churn(engine: Engine, link: Connection, workload: Workload) -> bytes:
     digest, loading = hashlib.sha1(), workload.load()
     while commands := list(itertools.islice(loading, UNITS_PER_PIPELINE)):
         link.pipeline(commands)
-    for _ in rounds(engine, CHURN_UNITS // UNITS_PER_PIPELINE):
+    for _ in rounds(engine, CHURN_UNITS // UNITS_PER_PIPELINE, KVROCKS_CHURN_SECONDS):
         commands = [command for number in range(UNITS_PER_PIPELINE)
                     for command in workload.unit(number % CONNECTIONS)]
         for command, reply in zip(commands, link.pipeline(commands)):
@@ -91,7 +92,7 @@ def prepare_units(engine: Engine, name: str, stack: contextlib.ExitStack) -> tup
 
     def run_slice() -> tuple[int, bytes]:
         count, shapes = 0, hashlib.sha1()
-        for _ in rounds(engine, UNITS_PER_SECOND * engine.setup.seconds // CONNECTIONS):
+        for _ in rounds(engine, UNITS_PER_SLICE // CONNECTIONS, KVROCKS_SLICE_SECONDS):
             count += CONNECTIONS
             units: list[Unit] = [workload.unit(number) for number in range(CONNECTIONS)]
             for link, unit in zip(links, units):
@@ -108,10 +109,9 @@ def prepare_bullmq(engine: Engine) -> tuple[Slice, bytes]:
         [ROOT / "scripts/node_packages", ROOT / "tests/server/clients"], text=True).splitlines()[-1]
 
     def run_slice() -> tuple[int, bytes]:
-        jobs = JOBS_PER_SECOND * engine.setup.seconds
-        subprocess.run(["node", "-e", BULLMQ, str(engine.port), str(jobs)], check=True,
+        subprocess.run(["node", "-e", BULLMQ, str(engine.port), str(JOBS_PER_SLICE)], check=True,
                        env={**os.environ, "NODE_PATH": modules}, timeout=120)
-        return jobs, repr(engine.ask("ZCARD", "bull:jobs:completed")).encode()
+        return JOBS_PER_SLICE, repr(engine.ask("ZCARD", "bull:jobs:completed")).encode()
 
     return run_slice, run_slice()[1]
 
@@ -122,14 +122,14 @@ def measure(setup: Setup, durability: str, name: str) -> dict[str, Cost]:
         engines = {kind: stack.enter_context(temporary_engine(setup, kind, durability))
                    for kind in setup.programs if (name, kind) != ("bullmq", "kvrocks")}
         slices, replies = {}, {}
-        for kind, engine in engines.items():
+        for kind, engine in reversed(engines.items()):  # Ashlar's slices follow its churn
             engine.start()
             slices[kind], replies[kind] = (prepare_bullmq(engine) if name == "bullmq"
                                            else prepare_units(engine, name, stack))
             engine.settle(most_seconds=30)
         before = {kind: cost_so_far(engine) for kind, engine in engines.items()}
         units = dict.fromkeys(engines, 0)
-        for _ in range(setup.repetitions):
+        for _ in range(setup.repetitions * setup.seconds):
             for kind in engines:
                 count, digest = slices[kind]()
                 units[kind] += count
