@@ -11,14 +11,15 @@ CONNECTIONS = 32
 
 
 class Workload:
-    """Two objects with equal `has_json` give the same commands."""
+    """Two objects for the same kind of server give the same commands."""
 
     keeps_snapshot = False  # Ashlar has a read-only transaction open meanwhile
     chunks_strings = False  # a setting of Ashlar that is off by default
     has_equal_replies = True
 
-    def __init__(self, has_json: bool) -> None:
-        self.has_json = has_json
+    def __init__(self, server: str) -> None:
+        self.has_json = server != "Valkey"
+        self.stream_cap: Command = [1000] if server == "Kvrocks" else ["~", 1000]
         self.random = random.Random(1)
         self.serial = itertools.count(1_000_000)
         self._weights: dict[int, list[float]] = {}
@@ -90,7 +91,7 @@ class Streams(Workload):
 
     def unit(self, connection: int) -> Unit:
         key, entry = f"stream:{connection}", f"{next(self.serial)}-0"
-        return [["XADD", key, "MAXLEN", "~", 1000, entry, "data", self.text(200)],
+        return [["XADD", key, "MAXLEN", *self.stream_cap, entry, "data", self.text(200)],
                 ["XREADGROUP", "GROUP", "workers", "worker", "COUNT", 1, "STREAMS", key, ">"],
                 ["XACK", key, "workers", entry]]
 

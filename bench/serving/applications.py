@@ -82,7 +82,7 @@ def churn(engine: Engine, link: Connection, workload: Workload) -> bytes:
 
 
 def prepare_units(engine: Engine, name: str, stack: contextlib.ExitStack) -> tuple[Slice, bytes]:
-    workload = WORKLOADS[name](has_json=engine.title != "Valkey")
+    workload = WORKLOADS[name](engine.title)
     links = [stack.enter_context(Connection(engine.port)) for _ in range(CONNECTIONS)]
     if workload.keeps_snapshot and engine.title == "Ashlar":
         stack.enter_context(Connection(engine.port))("ASH.BEGIN", "READONLY")
