@@ -188,8 +188,8 @@ def criteria(samples, rounds_per_second, live_bytes):
                f"(limit {MAXIMUM_DISK_PER_LIVE_BYTE})")
 
 
-def measure(nodes, drivers, seconds, maintenance):
-    """Runs the workloads side by side, and returns the samples."""
+def measure(nodes, drivers, seconds, maintenance, other_runs):
+    """Runs the workloads side by side, and returns the samples. A failed run ends all."""
     def sample():
         return Sample(time.monotonic() - start, min(driver.rounds for driver in drivers),
                       sum(driver.commands for driver in drivers),
@@ -207,7 +207,8 @@ def measure(nodes, drivers, seconds, maintenance):
     try:
         for number in range(1, LINES * per_line + 1):
             due = start + seconds * number / (LINES * per_line)
-            for run in wait(runs, max(0, due - time.monotonic()), FIRST_EXCEPTION).done:
+            for run in wait(runs + other_runs, max(0, due - time.monotonic()),
+                            FIRST_EXCEPTION).done:
                 run.result()
             samples.append(sample())
             if number % per_line == 0:
@@ -240,6 +241,13 @@ def audit(drivers, ports):
         list(pool.map(verify, ports))
 
 
+def start_blog(ports, options):
+    if not options.blog:
+        return contextlib.nullcontext()
+    from soak_blog import BlogWorkers
+    return BlogWorkers(ports[:2], 8 / options.rate)  # --maintenance kills the third node
+
+
 def soak(nodes, ports, options, maintenance):
     """Returns whether all criteria are met."""
     live_bytes = options.data * options.memory * MIB
@@ -249,7 +257,11 @@ def soak(nodes, ports, options, maintenance):
     with ThreadPoolExecutor(len(drivers)) as pool:
         for group in drivers[:-1], drivers[-1:]:
             list(pool.map(lambda driver: driver.check(driver.workload.load()), group))
-    samples = measure(nodes, drivers, 60 * options.minutes, maintenance)
+    with start_blog(ports, options) as blog:
+        samples = measure(nodes, drivers, 60 * options.minutes, maintenance,
+                          blog.runs if blog else [])
+        if blog:
+            blog.finish()
     results = list(criteria(samples, options.rate, live_bytes))
     for is_met, description in results:
         print("ok    " if is_met else "MISSED", description, flush=True)
@@ -293,6 +305,8 @@ def parse_arguments():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--cluster", action="store_true", help="three nodes, through the gateways")
     parser.add_argument("--slow-reads", action="store_true", help="each disk read takes 1 ms")
+    parser.add_argument("--blog", action="store_true",
+                        help="add the workers of examples/blog; needs ashlar on PYTHONPATH")
     parser.add_argument("--maintenance", action="store_true",
                         help="scheduled backups, a split, a replaced node, and a restore")
     for name, kind, default, meaning in [

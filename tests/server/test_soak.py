@@ -1,4 +1,5 @@
 """Short runs of soak.py. They are too short for its limits, which are tested on made-up samples."""
+import os
 import pathlib
 import subprocess
 import sys
@@ -31,12 +32,15 @@ def test_a_short_run_gets_the_right_answers(tmp_path, make_cluster, flags):
 
 
 @pytest.mark.long
-def test_a_short_run_with_maintenance_restores_its_backup(tmp_path, make_cluster):
+def test_a_short_run_with_maintenance_restores_its_backup(tmp_path, make_cluster, monkeypatch):
     make_cluster()  # skips without the Raft library
+    build = pathlib.Path(os.environ["ASHLAR_SERVER"]).resolve().parents[1]
+    monkeypatch.setenv("PYTHONPATH", str(build / "bindings/python"))
     run = start_soak(tmp_path, 1, "--cluster", "--shards", "4", "--rate", "2", "--slow-reads",
-                     "--round-trip", "2", "--maintenance")
+                     "--round-trip", "2", "--maintenance", "--blog")
     output = run.communicate()[0]
-    for line in "split shard 1", "killed the last node", "the restored contents were right":
+    for line in ("split shard 1", "killed the last node", "rounds were right",
+                 "the restored contents were right"):
         assert line in output, output
 
 
