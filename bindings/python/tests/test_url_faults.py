@@ -126,7 +126,10 @@ def test_queued_calls_to_a_frozen_server_share_one_timeout(start_server):
             calls = [call("k") for call in (db.get, db.increment, db.count_where, db.keys) * 50]
             errors = await asyncio.gather(*calls, return_exceptions=True)
             assert 1.5 < time.monotonic() - begun < 3.9
-            assert {type(error) for error in errors} <= {ashlar.StorageError, ashlar.UncertainError}
+            for error in errors:
+                # A call that stays unsent is busy if the last one to time out was a write.
+                is_unsent = isinstance(error, ashlar.BusyError) and "was not sent" in str(error)
+                assert is_unsent or type(error) in (ashlar.StorageError, ashlar.UncertainError)
 
     server = start_server()
     asyncio.run(main())
