@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t kShownKeyBytes = 64;
 
 std::string describe_stored_key(std::string_view key) {
-  if (is_system_key(key)) return "an index's entry or definition";
+  if (is_system_key(key)) return "an index's entry";
   key = user_key(key);
   std::string shown(key.substr(0, kShownKeyBytes));
   if (shown.size() < key.size()) shown += "…";
