@@ -28,7 +28,7 @@ class PageQueue {
 
  private:
   std::optional<FetchedPage> newest_;
-  SpooledQueue older_;
+  SpooledQueue older_{Spool::Errors::kOfEnv};
 };
 
 }  // namespace ashlar::remote

@@ -4,6 +4,7 @@ import csv
 import gzip
 import io
 import json
+import subprocess
 
 import pytest
 from imports import json_lines, load, stored
@@ -184,3 +185,12 @@ def test_the_key_value_layout_is_the_csv_of_the_first_release(ashlar):
     assert ashlar("find", "a", "--format", "csv").out == "key,t\r\na,\"'=1; 2 \"\r\n"
     ashlar.environment["ASHLAR_CSV_LAYOUT"] = "wide"
     assert "fields or key-value" in ashlar("find", "--format", "csv", code=2).err
+
+
+def test_a_limit_on_the_temporary_file_is_an_io_error(ashlar):
+    fill(ashlar, {f"k:{n}": {"text": "x" * 100_000} for n in range(40)})
+    done = subprocess.run(
+        ["sh", "-c", 'trap "" XFSZ; ulimit -f 1000; exec "$0" db find k: --format csv', ashlar.path],
+        cwd=ashlar.folder, capture_output=True, text=True, check=False)
+    assert done.returncode == 8
+    assert "File too large (TMPDIR chooses the folder)" in done.stderr

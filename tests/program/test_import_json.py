@@ -69,6 +69,7 @@ def test_a_bad_first_line_of_entries_can_be_skipped(ashlar, first):
     ('// people\n[\n{"id": 1}\n]', "line 1, column 1", "comment"),
     ('```json\n{\n"id": 1}\n```', "line 1, column 1", "code fence"),
     ('{"id": 1, "a": ', "line 1, column 16", "cut short"),
+    ('{"id": 1, "a": tru', "line 1, column 16", "cut short"),
     ("[1, 2]", "line 1, column 2", "an object is expected"),
     ('{"id": null}', "line 1", 'the key field "id" is empty'),
     ('{"users": [{"id": 1}], "d": {"teams": [{"id": 2}]}}', "line 1", '"users" or "d.teams"'),

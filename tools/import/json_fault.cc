@@ -1,5 +1,6 @@
 #include "tools/import/json_fault.h"
 
+#include <algorithm>
 #include <array>
 
 #include "document/utf8.h"
@@ -79,7 +80,10 @@ JsonFault find_json_fault(std::string_view text, const TextInput& input) {
   if (const std::size_t bad = first_invalid_utf8(text); bad < text.size() && bad <= fault.offset) {
     return {bad, input.encoding_problem(text[bad])};
   }
-  if (is_object && fault.offset >= text.size()) fault.reason += "; is the object cut short?";
+  const std::string_view rest = text.substr(std::min(fault.offset, text.size()));
+  if (is_object && json_extent(text) == 0 && json_extent(rest) == rest.size()) {
+    fault.reason += "; is the object cut short?";
+  }
   return fault;
 }
 

@@ -16,19 +16,26 @@ namespace ashlar {
 // Threads: one at a time.
 class Spool {
  public:
+  enum class Errors : uint8_t {
+    kOfProgram,  // kNoSpace for a full disk, and otherwise kIoError, as the CLI's exit codes need
+    kOfEnv,      // those of the temporary file
+  };
+
   Spool() = default;
+  explicit Spool(Errors errors) : errors_(errors) {}
   explicit Spool(std::size_t memory_bytes) : memory_bytes_(memory_bytes) {}
 
   uint64_t size() const { return file_bytes_ + tail_.size(); }
 
-  // kNoSpace or kIoError if the temporary file cannot be written.
   Status append(std::string_view bytes);
   // The range must be within size().
   Status read(uint64_t offset, char* to, std::size_t bytes) const;
 
  private:
-  Status write(std::string_view bytes);
+  Status write_tail();
+  Status reported(Status status) const;
 
+  Errors errors_ = Errors::kOfProgram;
   std::size_t memory_bytes_ = std::size_t{2} << 20;
   std::unique_ptr<File> file_;
   uint64_t file_bytes_ = 0;
@@ -38,6 +45,9 @@ class Spool {
 // A queue of records in a Spool, whose errors it has.
 class SpooledQueue {
  public:
+  SpooledQueue() = default;
+  explicit SpooledQueue(Spool::Errors errors) : spool_(errors) {}
+
   bool empty() const { return next_ == spool_.size(); }
   Status push(std::string_view record);
   // Not if it is empty.
