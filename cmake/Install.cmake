@@ -9,6 +9,12 @@ include(CMakePackageConfigHelpers)
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 
 set(ASHLAR_PKGCONFIG_MODULES libisal libxxhash liblz4 libzstd snappy simdjson re2 icu-i18n)
+if(NOT ashlar_pc_snappy_FOUND)
+  list(REMOVE_ITEM ASHLAR_PKGCONFIG_MODULES snappy)
+  get_target_property(snappy Snappy::snappy LOCATION)
+  target_link_libraries(ashlar INTERFACE $<INSTALL_INTERFACE:${snappy}>)
+  set(ASHLAR_PC_SNAPPY " ${snappy}")
+endif()
 set(ASHLAR_CMAKE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/Ashlar)
 
 target_link_libraries(ashlar INTERFACE

@@ -51,6 +51,7 @@ has_counterpart() {
   local name=${1%-dev} compiler=${CXX:-c++}
   case $1 in
     g++) has_program "${compiler%% *}" ;;
+    binutils) has_program "${AR:-ar}" ;;
     cmake | pkg-config | redis-server) has_program "$1" ;;
     ninja-build) has_program ninja || has_program ninja-build ;;
     redis-tools) has_program redis-cli ;;
