@@ -1,9 +1,8 @@
 """The procedures of docs/guides/UPGRADING.md under load, starting from earlier releases' binaries.
 
-They are built from git history, unless ASHLAR_PREVIOUS_TOOLS (0.2.0) or ASHLAR_GATEWAY_TOOLS
-(0.3.0) names a folder that has that release's ashlar-server and libashlar_raft.so. The latter's
-Python package is looked for in ../bindings/python, as in a build folder. ASHLAR_LATEST_TOOLS
-names the folder of 0.4.0.
+They are built from git history, unless ASHLAR_PREVIOUS_TOOLS (0.2.0), ASHLAR_GATEWAY_TOOLS (0.3.0)
+or ASHLAR_LATEST_TOOLS (0.4.0) names a folder that has that release's ashlar-server and
+libashlar_raft.so. Its Python package is looked for in ../bindings/python, as in a build folder.
 """
 import contextlib
 import os
@@ -72,9 +71,10 @@ def old(new):
     return server_of(PREVIOUS_COMMIT, "ASHLAR_PREVIOUS_TOOLS", new)
 
 
-@pytest.fixture(scope="module")
-def earlier(new):
-    return server_of(GATEWAY_COMMIT, "ASHLAR_GATEWAY_TOOLS", new)
+@pytest.fixture(scope="module", ids=["0.3", "0.4"], params=[
+    (GATEWAY_COMMIT, "ASHLAR_GATEWAY_TOOLS"), (LATEST_COMMIT, "ASHLAR_LATEST_TOOLS")])
+def earlier(request, new):
+    return server_of(*request.param, new)
 
 
 def restart(server, program, kills=False):
@@ -216,10 +216,7 @@ def test_gateways_upgrade_node_by_node(tmp_path, earlier, new):
 
 
 @pytest.mark.parametrize("older_nodes", [1, 2])
-@pytest.mark.parametrize("release", [(GATEWAY_COMMIT, "ASHLAR_GATEWAY_TOOLS"),
-                                     (LATEST_COMMIT, "ASHLAR_LATEST_TOOLS")], ids=["0.3", "0.4"])
-def test_histories_under_faults_with_gateways_of_both_releases(tmp_path, new, release, older_nodes):
-    earlier = server_of(*release, new)
+def test_histories_under_faults_with_gateways_of_both_releases(tmp_path, earlier, new, older_nodes):
     cluster = make_faulty_cluster(tmp_path, shards=4, gateway=True)
     for node in cluster.nodes[:older_nodes]:
         node.program = earlier
