@@ -4,12 +4,12 @@ find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
 include(${CMAKE_CURRENT_LIST_DIR}/AshlarPkgConfig.cmake)
 
-# ashlar_dependency(NAME pkg-config-module): an imported target ashlar_dep_NAME.
-function(ashlar_dependency name module)
+# ashlar_dependency(NAME pkg-config-module...): an imported target ashlar_dep_NAME.
+function(ashlar_dependency name)
   if(TARGET ashlar_dep_${name})
     return()
   endif()
-  ashlar_pkg_check_modules(ashlar_pc_${name} REQUIRED IMPORTED_TARGET ${module})
+  ashlar_pkg_check_modules(ashlar_pc_${name} REQUIRED IMPORTED_TARGET ${ARGN})
   add_library(ashlar_dep_${name} INTERFACE)
   target_link_libraries(ashlar_dep_${name} INTERFACE PkgConfig::ashlar_pc_${name})
 endfunction()
@@ -29,7 +29,7 @@ else()
 endif()
 ashlar_dependency(simdjson simdjson)  # UTF-8 validation
 ashlar_dependency(re2 re2)            # patterns in filters
-ashlar_dependency(icu icu-i18n)       # collation of strings in indexes
+ashlar_dependency(icu icu-i18n icu-uc)  # collation of strings in indexes
 
 # The grammar of filters in text; headers alone, seen by the one file that includes them.
 find_path(ASHLAR_PEGTL_INCLUDE tao/pegtl.hpp REQUIRED)
