@@ -52,6 +52,11 @@ class HttpParser::Message final : public beast::http::basic_parser<true> {
     if (request.fields.size() > kMostFields) error = beast::http::error::header_limit;
   }
 
+  // Only newer versions of Beast declare this, and pass trailers to it.
+  // NOLINTNEXTLINE(modernize-use-override,readability-convert-member-functions-to-static)
+  void on_trailer_field_impl(beast::http::field /*field*/, Text /*name*/, Text /*value*/,
+                             Error& /*error*/) {}
+
   std::size_t on_body_impl(Text bytes, Error& /*error*/) override {
     request.body.append(view_of(bytes));
     return bytes.size();
