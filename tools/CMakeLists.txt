@@ -42,6 +42,7 @@ target_compile_definitions(ashlar_tools PRIVATE ASHLAR_VERSION="${PROJECT_VERSIO
 target_link_libraries(ashlar_tools PRIVATE ashlar_flags PUBLIC ashlar_tools_import ashlar_simulation
   ashlar_connect ashlar_bulk ashlar_dep_libedit ashlar_dep_cli11)
 ashlar_optimize(ashlar_tools COLD PROGRAMS_ONLY)
+set_target_properties(ashlar_tools PROPERTIES OPTIMIZE_DEPENDENCIES ON)
 
 add_executable(ashlar_program main.cc)
 set_target_properties(ashlar_program PROPERTIES OUTPUT_NAME ashlar)
