@@ -6,6 +6,7 @@
 
 #include "base/try.h"
 #include "care/backup.h"
+#include "version/file_names.h"
 
 namespace ashlar {
 namespace {
@@ -53,6 +54,8 @@ Status prune_shard(Env& env, const std::string& folder, const std::string& shard
   MarkedCuts cuts;
   ASHLAR_TRY(read_shard_marks(env, folder, shard, &cuts));
   const std::string path = join_path(folder, shard);
+  // While a backup runs, the marks stay too: a later attempt needs them to find what has expired.
+  ASHLAR_TRY(env.lock(join_path(path, kLockFileName)).status());
   std::set<uint64_t> kept;
   std::set<uint64_t> expired;
   for (const auto& [cut, backups] : cuts) {

@@ -439,3 +439,19 @@ def test_a_private_cluster_with_a_full_backup_disk(small_disk, mount, make_clust
     assert run_to_exit(*command, "--backup", older).returncode == 0
     assert stat.S_IMODE(volume.stat().st_mode) & 0o77 == 0
     assert make_cluster("--dir", volume, nodes=1).start().client()("GET", "n") == b"4"
+
+
+@pytest.mark.long
+def test_a_cluster_makes_room_while_a_shard_is_still_in_the_failed_backup(mount, make_cluster):
+    disk = mount("size=512m,nr_inodes=200")
+    folder = disk / "backups"
+    cluster = make_cluster("--backup-dir", folder, nodes=1, shards=2, gateway=True).start()
+    url = f"redis://127.0.0.1:{cluster.nodes[0].gateway_port}"
+    for _ in range(3):
+        ashlar(url, "backup", "--keep", 9)
+    fill_disk(disk / "filler", with_files=True)
+    # One shard gets the last inode, and keeps its folder locked while it waits for the other.
+    (disk / "filler/0").unlink()
+    ashlar(url, "backup", "--keep", 1)
+    assert len(listed("id", folder)) == 1
+    assert len(list(folder.glob("shard-*/0*"))) == 2

@@ -1,5 +1,6 @@
 #include "cluster/gateway/backup_schedule.h"
 
+#include <chrono>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,12 +10,15 @@
 #include "care/backup_status.h"
 #include "care/cut_marks.h"
 #include "cluster/front/command_families.h"
+#include "cluster/link/request_pool.h"
 
 namespace ashlar::cluster {
 namespace {
 
 // A node whose backup folder hangs must not stop the schedule.
 constexpr uint64_t kPruneTimeoutNs = uint64_t{60} * 1'000'000'000;
+constexpr uint64_t kLockedFolderTimeoutNs = kPruneTimeoutNs / 4 * 3;
+constexpr std::chrono::milliseconds kLockedFolderPoll{100};
 constexpr int64_t kMaximumScheduleArgument = int64_t{1} << 40;
 constexpr uint64_t kMicrosecondsPerSecond = 1'000'000;
 
@@ -100,6 +104,17 @@ Status list_own_cuts(const ClusterView& view, redis::Call& call) {
   return {};
 }
 
+// A cluster's backup fails with its first shard. The others lock their folders until they end too.
+Status prune_when_unlocked(const ClusterView& view, redis::Call& call, uint64_t oldest_kept) {
+  const uint64_t deadline_ns = redis::steady_ns() + kLockedFolderTimeoutNs;
+  for (;; pause_request(kLockedFolderPoll)) {
+    Status pruned = prune_cuts(view.context.env, view.context.server.settings.backup_dir,
+                               view.context.identity.cluster, oldest_kept);
+    if (!pruned.is(StatusCode::kBusy) || redis::steady_ns() > deadline_ns) return pruned;
+    ASHLAR_TRY(call.allowance().spend(0));
+  }
+}
+
 // the newest cut, the oldest cut to keep, the interval in seconds
 Status prune_own_cuts(const ClusterView& view, redis::Call& call) {
   ASHLAR_TRY_ASSIGN(const int64_t newest, redis::count_argument(call.args[2]));
@@ -108,8 +123,7 @@ Status prune_own_cuts(const ClusterView& view, redis::Call& call) {
   Env& env = view.context.env;
   const auto& settings = view.context.server.settings;
   if (oldest_kept != 0 && env.is_name_taken(settings.backup_dir)) {
-    ASHLAR_TRY(prune_cuts(env, settings.backup_dir, view.context.identity.cluster,
-                          static_cast<uint64_t>(oldest_kept)));
+    ASHLAR_TRY(prune_when_unlocked(view, call, static_cast<uint64_t>(oldest_kept)));
   }
   const BackupStatus status{static_cast<uint64_t>(newest) / kMicrosecondsPerSecond,
                             static_cast<uint64_t>(interval_s)};
