@@ -189,8 +189,8 @@ def test_the_key_value_layout_is_the_csv_of_the_first_release(ashlar):
 
 def test_a_limit_on_the_temporary_file_is_an_io_error(ashlar):
     fill(ashlar, {f"k:{n}": {"text": "x" * 100_000} for n in range(40)})
-    done = subprocess.run(
-        ["sh", "-c", 'trap "" XFSZ; ulimit -f 1000; exec "$0" db find k: --format csv', ashlar.path],
-        cwd=ashlar.folder, capture_output=True, text=True, check=False)
+    script = 'trap "" XFSZ; ulimit -f 1000; exec "$0" db find k: --format csv'
+    done = subprocess.run(["sh", "-c", script, ashlar.path], cwd=ashlar.folder,
+                          capture_output=True, text=True, check=False)
     assert done.returncode == 8
     assert "File too large (TMPDIR chooses the folder)" in done.stderr
