@@ -43,8 +43,10 @@ test("clear() is one range deletion, as a cluster requires", async () => {
 
 test("a token resumes a prefix after the last commit that was taken", withDatabase(async (db) => {
   let after = db.changes().token;
-  for (const key of ["user:1", "other", "user:2", "user:3"]) await db.put(key, "v");
-  for (const key of ["user:1", "user:2", "user:3"]) {
+  // The hash tag keeps them on one shard of a cluster, so that they have an order.
+  const keys = ["user:{a}1", "user:{a}2", "user:{a}3"];
+  for (const key of [keys[0], "other", ...keys.slice(1)]) await db.put(key, "v");
+  for (const key of keys) {
     const feed = db.changes({ prefix: "user:", after, valueEncoding: "buffer" });
     assert.deepEqual(await nextChanges(feed), [put(key, Buffer.from("v"))]);
     await db.close();
