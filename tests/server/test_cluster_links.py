@@ -50,11 +50,18 @@ def test_outgoing_connections_have_tcp_keepalive(cluster, client):
 
 
 @pytest.mark.long
-def test_a_connection_that_is_dropped_during_a_call_ends_it(cluster, client):
-    cluster.network.drop_calls(after=b"{two}")
-    assert client("ASH.UPDATE", "{two}", "", '{"n": 1}').startswith("UNCERTAIN ")
-    cluster.network.drop_calls(after=b"{three}")
-    assert client("ASH.COUNT", "{three}", "") == 0
+def test_a_connection_that_is_dropped_during_a_call_ends_it(cluster):
+    def dropped(command, prefix, *arguments):
+        # The leader would run the command without a call.
+        caller = cluster.others(cluster.leader_of(prefix))[0]
+        cluster.network.drop_calls(after=prefix.encode())
+        with contextlib.closing(caller.connect(timeout=30)) as client:
+            reply = client(command, prefix, "", *arguments)
+        assert cluster.network.dropping_text is None
+        return reply
+
+    assert dropped("ASH.UPDATE", "{two}", '{"n": 1}').startswith("UNCERTAIN ")
+    assert dropped("ASH.COUNT", "{three}") == 0
 
 
 @pytest.mark.long
