@@ -325,13 +325,15 @@ Result<uint64_t> SortedSet::remove(const MemberSelection& selection, const Visit
     return before;
   }
   Store& store = collection_.store();
-  ASHLAR_TRY_ASSIGN(
-      const Remainder rest,
-      erase_some(walk, visit, store.may_stage() ? kUnmeasuredRemovalBytes : SIZE_MAX));
+  const bool may_copy = store.may_stage();
+  const bool measures = may_copy || store.has_writer_fallback();
+  ASHLAR_TRY_ASSIGN(const Remainder rest,
+                    erase_some(walk, visit, measures ? kUnmeasuredRemovalBytes : SIZE_MAX));
   if (rest.count == 0) return before - size();
-  const std::size_t commit_bytes = store.transaction().held_bytes() + rest.bytes;
-  if (commit_bytes > store.commit_limit() ||
-      rest.count > kRemovalsPerCopy * (size() - rest.count)) {
+  const bool fits = store.transaction().held_bytes() + rest.bytes <= store.commit_limit();
+  // Give up now, instead of filling a write set that cannot be committed.
+  if (!fits && !may_copy) return Status::too_large("the removal exceeds one commit");
+  if (may_copy && (!fits || rest.count > kRemovalsPerCopy * (size() - rest.count))) {
     ASHLAR_TRY(copy_without(rest, walk.reverse));
   } else {
     walk.limit = rest.count;

@@ -98,6 +98,9 @@ class Store {
   }
   bool wanted_staging() const { return wanted_staging_; }
   void allow_staging() { may_stage_ = true; }
+  // Whether a command that wanted staging runs again on the writer after kTooLarge.
+  bool has_writer_fallback() const { return has_writer_fallback_; }
+  void set_writer_fallback() { has_writer_fallback_ = true; }
 
   // A batch that began at `time_ms` may be open. It still sees the keys that have expired since,
   // and may extend their lives. From now on, a lookup that misses such a key sets
@@ -189,6 +192,7 @@ class Store {
   bool prefers_chunks_ = false;
   bool may_stage_ = false;
   bool wanted_staging_ = false;
+  bool has_writer_fallback_ = false;
   uint64_t* first_deadline_ms_ = nullptr;
   OwnSlots own_slots_;
   Allowance allowance_;

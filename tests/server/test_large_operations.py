@@ -6,6 +6,7 @@ import pytest
 from client import NULL_ARRAY, Error
 from replicas import expect_equal, expect_sound
 from servers import UNDER_TSAN, wait_until
+from slow_reads import SlowDisk
 
 # A commit then has at most 2 MiB, which is about 10,000 members of a sorted set.
 SMALL_MEMORY = "--memory", "16M"
@@ -71,6 +72,22 @@ def test_a_large_range_is_removed(server, client, command, kept):
     assert client("ZRANGE", "z", 0, -1, "WITHSCORES") == scored(*kept)
     assert client("TTL", "z") > 0
     assert watcher.pipeline([["MULTI"], ["PING"], ["EXEC"]])[-1] == NULL_ARRAY
+    expect_sound(server)
+
+
+@pytest.mark.parametrize("count", [3000, SIZE - 10])
+def test_a_large_range_is_removed_after_cache_misses(server, client, tmp_path, count):
+    """A worker runs the script. The second range exceeds its commit and goes to the writer."""
+    fill(client, "ZADD", "z", 0, SIZE)
+    client("ASH.COMPACT")
+    assert server.stop() == 0
+    client = server.start(env=SlowDisk(tmp_path).env).connect()
+    script = """
+    for n = 0, 29999, 100 do redis.call('ZSCORE', KEYS[1], 'member:' .. n) end
+    return redis.pcall('ZREMRANGEBYRANK', KEYS[1], 5, 4 + ARGV[1])"""
+    assert client("EVAL", script, 1, "z", count) == count
+    assert int(client.info()["ashlar_optimistic_runs"]) > 0
+    assert client("ZRANGE", "z", 0, -1, "WITHSCORES") == scored(*range(5), *range(5 + count, SIZE))
     expect_sound(server)
 
 

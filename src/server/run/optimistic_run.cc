@@ -56,6 +56,7 @@ OptimisticRun::Outcome OptimisticRun::execute(Client& client, std::size_t memory
                             std::min(kValidatedKeyBytes, memory_bytes / 2));
   Store store(transaction_, client.shard->ids);
   store.set_rank_requests(&client.shard->rank_requests);
+  store.set_writer_fallback();
   store.allowance() = Allowance(Allowance::kUnlimited, memory_bytes);
   // A query meets many deadlines, so it has only a transaction's rule [TXN-5].
   if (!client.request().command->has(kQuery)) store.record_deadlines(&first_deadline_ms_);
