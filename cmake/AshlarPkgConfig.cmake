@@ -2,7 +2,8 @@
 #
 # Since 2023, RE2 requires Abseil, whose dependency graph takes pkgconf 1.8 several seconds to walk,
 # and CMake calls it some twenty times. A shared RE2 links its indirect dependencies itself, so three
-# levels are enough. A static one gets the full search.
+# levels are enough. A static one gets the full search. Ashlar must then not call Abseil, not even
+# through an inline function of RE2; tests/layers_test.cmake checks the known case.
 macro(ashlar_pkg_check_modules)
   find_library(ASHLAR_RE2_LIBRARY re2)
   mark_as_advanced(ASHLAR_RE2_LIBRARY)

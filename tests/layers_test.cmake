@@ -8,6 +8,7 @@
 # 3. No loop of the engine goes over a part of a version that nothing holds: the temporary ends
 #    before the first round, and only a race would show it.
 # 4. Inside a layer, a file that is not a test includes only its own folder and the folders below.
+# 5. Nothing uses LazyRE2. On newer systems it inlines calls to Abseil, which Ashlar does not link.
 cmake_minimum_required(VERSION 3.25)
 set(problems "")
 
@@ -26,6 +27,7 @@ file(GLOB_RECURSE files ${SOURCES}/src/*.h ${SOURCES}/src/*.cc ${SOURCES}/includ
   ${SOURCES}/tools/*.h ${SOURCES}/tools/*.cc ${SOURCES}/tests/*.h ${SOURCES}/tests/*.cc
   ${SOURCES}/fuzz/*.h ${SOURCES}/fuzz/*.cc ${SOURCES}/bench/*.h ${SOURCES}/bench/*.cc)
 forbid("^[ \t]*#[ \t]*include[ \t]*[\"<]\\.\\./" "goes around the layers" ${files})
+forbid("LazyRE2" "would not link where RE2 uses Abseil" ${files})
 
 file(GLOB_RECURSE engine_files ${SOURCES}/src/db/*.cc)
 forbid("for \\(.* : .*current\\(\\)->" "loops over a version that may be gone" ${engine_files})

@@ -17,19 +17,22 @@ namespace {
 constexpr std::size_t kMaximumShownBytes = 100;
 constexpr std::size_t kMaximumCheckedNameBytes = 1000;
 
-const LazyRE2 kControlCharacter{R"([\x00-\x1f\x7f]|\xc2[\x80-\x9f])", RE2::Latin1};
-const LazyRE2 kCaseFolding{R"((?i)^(lower|upper) ?\(.*\)$| collate \w+$)", RE2::Latin1};
-const LazyRE2 kExpression{R"((?i)^[\w.]+\(.*\)( \w+)?$|->|\|\|| as \w+$| nulls \w+$)", RE2::Latin1};
-const LazyRE2 kListOrSign{R"(,|^[-+\s].|\s$)", RE2::Latin1};
-const LazyRE2 kDirection{R"((?i)(^|\s)(asc|desc)(ending)?$)", RE2::Latin1};
+constexpr std::string_view kControlCharacter = R"([\x00-\x1f\x7f]|\xc2[\x80-\x9f])";
+constexpr std::string_view kCaseFolding = R"((?i)^(lower|upper) ?\(.*\)$| collate \w+$)";
+constexpr std::string_view kExpression =
+    R"((?i)^[\w.]+\(.*\)( \w+)?$|->|\|\|| as \w+$| nulls \w+$)";
+constexpr std::string_view kListOrSign = R"(,|^[-+\s].|\s$)";
+constexpr std::string_view kDirection = R"((?i)(^|\s)(asc|desc)(ending)?$)";
 // A JSON object, or a field and an operator. A prefix such as "year=2024/" ends with a separator.
-const LazyRE2 kFilterText{
+constexpr std::string_view kFilterText =
     R"(^\s*(\{\s*"|(not |\()*[\w$.\[\]-]+(\s*[!<>=]| (not )?(in ?\(|between |)"
-    R"(exists|is |contains |matches |starts with |i?like )))(.*[^:/=])?$)",
-    RE2::Latin1};
+    R"(exists|is |contains |matches |starts with |i?like )))(.*[^:/=])?$)";
 
-bool has_match(const LazyRE2& pattern, std::string_view text) {
-  return RE2::PartialMatch({text.data(), text.size()}, *pattern);
+// The pattern is compiled on first use, and never freed: other threads may use it during exit.
+template <const std::string_view& kPattern>
+bool has_match(std::string_view text) {
+  static const RE2& pattern = *new RE2(std::string(kPattern), RE2::Latin1);
+  return RE2::PartialMatch({text.data(), text.size()}, pattern);
 }
 
 bool is_plain_byte(char byte) {
@@ -84,7 +87,7 @@ struct ArgumentCheck {
   void check_order(const std::vector<IndexField>& fields) {
     for (std::size_t at = 0; at < fields.size(); ++at) {
       const auto& [name, descends] = fields[at];
-      if (at > 0 && name.size() <= 4 && has_match(kDirection, name)) {
+      if (at > 0 && name.size() <= 4 && has_match<kDirection>(name)) {
         add(misread_name(name,
                          "write " + spell_fields(fields[at - 1].path + " " + name, true, dialect)));
       } else if (name == "$key" && (descends || at + 1 < fields.size())) {
@@ -116,7 +119,7 @@ struct ArgumentCheck {
   void check_query(const rpc::Call& call, const QueryOptions& options) {
     using enum rpc::Method;
     if (call.value.empty() && call.key.find_first_of(" <>={") != call.key.npos &&
-        has_match(kFilterText, call.key)) {
+        has_match<kFilterText>(call.key)) {
       add(Warning{Warning::Kind::kKeys,
                   to_json(JsonValue::string(shown_text(call.key))) + " is taken as a key prefix",
                   "if it is a filter, pass it after the prefix (in Python as where=...); if not, "
@@ -165,7 +168,7 @@ struct ArgumentCheck {
 
 std::string shown_text(std::string_view text) {
   const std::string_view start = text.substr(0, kMaximumShownBytes);
-  const bool is_plain = is_utf8(start) && !has_match(kControlCharacter, start);
+  const bool is_plain = is_utf8(start) && !has_match<kControlCharacter>(start);
   return (is_plain ? std::string(start) : printable(start)) + (start == text ? "" : "…");
 }
 
@@ -177,15 +180,15 @@ std::optional<Warning> check_field_name(std::string_view name, bool is_ordered, 
       name.size() > kMaximumCheckedNameBytes)
     return std::nullopt;
   std::string advice;
-  if (has_match(kCaseFolding, name)) {
+  if (has_match<kCaseFolding>(name)) {
     advice = R"(to ignore case, give the field alone, with the collation "nocase")";
-  } else if (has_match(kExpression, name)) {
+  } else if (has_match<kExpression>(name)) {
     advice = "there are no expressions or aliases: store the value as a field of its own";
   } else if (name.ends_with(':')) {
     advice = "it looks like a key prefix: check the order of the arguments";
   } else if (!is_ordered && name.starts_with('-')) {
     advice = "to leave a field out, name it in 'without'";
-  } else if (has_match(kListOrSign, name) || (is_ordered && has_match(kDirection, name))) {
+  } else if (has_match<kListOrSign>(name) || (is_ordered && has_match<kDirection>(name))) {
     advice = "write " + spell_fields(name, is_ordered, dialect);
   }
   return advice.empty() ? std::nullopt : std::optional(misread_name(name, advice));
