@@ -179,6 +179,8 @@ void AggregateState::encode(std::string* out) const {
 }
 
 Result<AggregateState> AggregateState::decode(std::string_view* in) {
+  // Reaching this takes 2^48 integers. A larger sum is damage, and adding to it could overflow.
+  constexpr WideInteger kLargestSum = WideInteger{1} << 112;
   ByteReader reader(*in);
   AggregateState state;
   state.count_ = reader.fixed<uint64_t>();
@@ -188,7 +190,8 @@ Result<AggregateState> AggregateState::decode(std::string_view* in) {
   state.has_fractions_ = reader.fixed<uint8_t>() != 0;
   state.extreme_ = reader.prefixed();
   state.extreme_text_ = reader.prefixed();
-  if (!reader.ok()) return Status::corruption("a temporary file holds no sums");
+  const bool is_possible = state.integers_ >= -kLargestSum && state.integers_ <= kLargestSum;
+  if (!reader.ok() || !is_possible) return Status::corruption("a temporary file holds no sums");
   in->remove_prefix(in->size() - reader.left());
   return state;
 }
