@@ -21,7 +21,7 @@ namespace ashlar {
 namespace {
 
 // Where changes are too many for one commit.
-constexpr std::string_view kAdvice = "change fewer at a time, with a limit";
+constexpr std::string_view kLimitAdvice = "change fewer at a time, with a limit";
 
 // Only keys, whatever the caller's projection is.
 Result<QuerySpec> keys_spec(std::string_view prefix, std::string_view filter,
@@ -62,7 +62,7 @@ Result<std::vector<std::string>> find_keys(TransactionState& transaction, std::s
     if (!found) return keys;
     keys.push_back(run->row().key);
     bytes += bytes_in_commit(keys.back(), {}, 0);
-    ASHLAR_TRY(limit.check("keys alone", keys.size(), bytes, kAdvice));
+    ASHLAR_TRY(limit.check("keys alone", keys.size(), bytes, kLimitAdvice));
   }
 }
 
@@ -81,7 +81,7 @@ Result<uint64_t> change_documents(TransactionState& transaction, std::string_vie
     for (std::size_t i = 0; i < keys.size(); ++i) {
       ahead.next();
       ASHLAR_TRY(change(keys[i]));
-      ASHLAR_TRY(limit.check("changes", i + 1, transaction.commit_bytes(), kAdvice));
+      ASHLAR_TRY(limit.check("changes", i + 1, transaction.commit_bytes(), kLimitAdvice));
     }
     return {};
   });
