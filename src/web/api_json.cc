@@ -1,5 +1,6 @@
 #include "web/api_json.h"
 
+#include <algorithm>
 #include <cmath>
 #include <cstdint>
 #include <optional>
