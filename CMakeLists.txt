@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(ashlar VERSION 0.5.0 LANGUAGES CXX DESCRIPTION "An embedded key-value database engine")
+project(ashlar VERSION 0.6.0 LANGUAGES CXX DESCRIPTION "An embedded key-value database engine")
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
