@@ -26,6 +26,7 @@
 #include <string_view>
 #include <vector>
 
+#include "ashlar/arguments.h"
 #include "ashlar/options.h"
 #include "ashlar/result.h"
 
@@ -46,7 +47,7 @@ struct BackupInfo {
 //   kCorruption   names the index that is damaged or missing, as after a removal that was cut
 //                 short; the others are listed by `readable`, if given. New backups can be made,
 //                 but remove nothing from what backups share until that one's folder is gone.
-Result<std::vector<BackupInfo>> list_backups(std::string_view folder, Env* env = nullptr,
+Result<std::vector<BackupInfo>> list_backups(argument_internal::Text folder, Env* env = nullptr,
                                              std::vector<BackupInfo>* readable = nullptr);
 
 // Reads every byte of every backup and commit file. Problems are returned, one line for each file
@@ -54,7 +55,7 @@ Result<std::vector<BackupInfo>> list_backups(std::string_view folder, Env* env =
 // are noted in the folder, if it can be written to, for the next backup to mend them. `progress`:
 // see ashlar/database.h.
 Result<std::vector<std::string>> verify_backups(
-    std::string_view folder, Env* env = nullptr,
+    argument_internal::Text folder, Env* env = nullptr,
     const std::function<bool(uint64_t done, uint64_t total)>& progress = {});
 
 struct RestoreOptions {
@@ -90,11 +91,12 @@ struct RestoreReport {
 //                     backup, as after a restore: name an earlier backup, or the new archive.
 //   kCorruption       a file of the backup or the archive is damaged or missing.
 //   kTooLarge         a commit in the archive does not fit into `memory_budget`.
-Result<RestoreReport> restore_backup(std::string_view folder, std::string_view destination,
+Result<RestoreReport> restore_backup(argument_internal::Text folder,
+                                     argument_internal::Text destination,
                                      const RestoreOptions& options = {});
 // As restore_backup(), but the warning goes to `logger`, if that is set.
-Result<RestoreReport> restore_backup_with_logger(std::string_view folder,
-                                                 std::string_view destination,
+Result<RestoreReport> restore_backup_with_logger(argument_internal::Text folder,
+                                                 argument_internal::Text destination,
                                                  const RestoreOptions& options,
                                                  const Logger& logger);
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "ashlar/arguments.h"
 #include "ashlar/status.h"
 
 namespace ashlar {
@@ -20,16 +21,17 @@ namespace ashlar {
 //
 // Threads: one at a time. A batch may be written again, and reused after clear().
 class Batch {
+  using Text = argument_internal::Text;
+
  public:
   // Copies key and value. `ttl` as in WriteOptions: zero means for ever.
-  void set(std::string_view key, std::string_view value,
-           std::chrono::milliseconds ttl = std::chrono::milliseconds{0});
+  void set(Text key, Text value, std::chrono::milliseconds ttl = std::chrono::milliseconds{0});
   // The same with an exact expiry time, in milliseconds since 1970. A time that has passed deletes
   // the key.
-  void set_until(std::string_view key, std::string_view value, uint64_t expires_at_ms);
-  void del(std::string_view key);
+  void set_until(Text key, Text value, uint64_t expires_at_ms);
+  void del(Text key);
   // Deletes every key in [from, to).
-  void del_range(std::string_view from, std::string_view to);
+  void del_range(Text from, Text to);
 
   void clear();
   bool empty() const { return count_ == 0; }

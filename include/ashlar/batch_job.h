@@ -18,6 +18,7 @@
 #include <string_view>
 #include <vector>
 
+#include "ashlar/arguments.h"
 #include "ashlar/result.h"
 
 namespace ashlar {
@@ -40,11 +41,12 @@ struct BatchJobOptions {
 // of Database::update_where:
 //   kInvalidArgument  the thread has a transaction open, or the name belongs to another change.
 //   kNotFound         another process has completed or removed the job meanwhile.
-Result<uint64_t> update_where_in_batches(Database& database, std::string_view prefix,
-                                         std::string_view filter, std::string_view update,
+Result<uint64_t> update_where_in_batches(Database& database, argument_internal::Text prefix,
+                                         argument_internal::Text filter,
+                                         argument_internal::Text update,
                                          const BatchJobOptions& options = {});
-Result<uint64_t> delete_where_in_batches(Database& database, std::string_view prefix,
-                                         std::string_view filter,
+Result<uint64_t> delete_where_in_batches(Database& database, argument_internal::Text prefix,
+                                         argument_internal::Text filter,
                                          const BatchJobOptions& options = {});
 
 struct BatchJobInfo {
@@ -69,8 +71,8 @@ Status remove_batch_job(Database& database, std::string_view name);
 class BatchJob {
  public:
   // Without `update` it deletes. advance() reports mistakes in the arguments.
-  BatchJob(std::string_view prefix, std::string_view filter, std::optional<std::string_view> update,
-           std::string_view name = {});
+  BatchJob(argument_internal::Text prefix, argument_internal::Text filter,
+           argument_internal::OptionalText update, std::string_view name = {});
   ~BatchJob();
   BatchJob(const BatchJob&) = delete;
   BatchJob& operator=(const BatchJob&) = delete;

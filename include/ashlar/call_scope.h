@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "ashlar/arguments.h"
 #include "ashlar/result.h"
 
 namespace ashlar {
@@ -43,6 +44,6 @@ class CallScope {
 // Runs unrelated gets in one round trip. Unlike get_many(), it may read each key at another moment,
 // so a cluster's shards need not agree on one. It fails if any of the gets does.
 Result<std::vector<std::optional<std::string>>> get_each(const Database& database,
-                                                         const std::vector<std::string_view>& keys);
+                                                         const argument_internal::Keys& keys);
 
 }  // namespace ashlar

@@ -29,6 +29,7 @@
 
 namespace ashlar {
 
+class Database;
 class Snapshot;  // see ashlar/snapshot.h
 
 struct ChangeOptions {
@@ -69,7 +70,7 @@ struct ChangeSet {
   bool has_more = false;  // the next ChangeSet continues this commit
 };
 
-// Ownership: must be gone before the database is closed.
+// Ownership: it keeps the database open.
 // Threads:   one at a time, except for interrupt().
 class ChangeFeed {
  public:
@@ -92,6 +93,8 @@ class ChangeFeed {
   void interrupt();
 
  private:
+  friend class Database;
+
   std::unique_ptr<State> state_;
 };
 

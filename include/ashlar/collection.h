@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "ashlar/compiler.h"
+
 namespace ashlar {
 
 struct CollectionValue {

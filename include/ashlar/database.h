@@ -1,4 +1,5 @@
-// A key-value database in one folder. Start here.
+// A database of byte strings, whose calls return errors. Applications that store JSON documents
+// start with ashlar/ashlar.h.
 //
 //   auto db = ashlar::Database::open("pets").value();
 //   ashlar::Status status = db->set("cat:1", "Tom");
@@ -6,7 +7,7 @@
 //   for (const auto& [key, value] : db->prefix("cat:")) …
 //
 // Keys and values are byte strings of any content: keys of 1 to 65,536 bytes, values of 0 to 2^30
-// bytes. Keys are ordered as unsigned bytes. JSON values: ashlar/json.h.
+// bytes. Keys are ordered as unsigned bytes.
 //
 // A key may instead hold a collection that ashlar-server wrote: a hash, list, set, sorted set or
 // stream. Calls that need its value fail with kWrongType: get, get_pinned, get_many, get_path,
@@ -27,6 +28,7 @@
 //          or not, wholly, once the database is opened anew, and until then writes end in
 //          kReadOnly. Work in the background ends in kOutOfMemory, as seen by flush() and the other
 //          calls that wait for it, and is tried again.
+// Misuse:  a null pointer in place of text throws an ashlar::Error, as it would in std::string.
 #pragma once
 
 #include <chrono>
@@ -39,6 +41,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "ashlar/arguments.h"
 #include "ashlar/backup.h"
 #include "ashlar/batch.h"
 #include "ashlar/changes.h"
@@ -78,6 +81,11 @@ struct VerifyReport {
 std::string new_id();
 
 class Database {
+  // Text is a std::string_view or a path, and Integer an int64_t.
+  using Text = argument_internal::Text;
+  using OptionalText = argument_internal::OptionalText;
+  using Integer = argument_internal::Integer;
+
  public:
   // Opens the database in the folder `path`, replaying its log when the last process that had it
   // open did not close it. Blocks for that time.
@@ -87,18 +95,19 @@ class Database {
   //                     Hidden files, lost+found and the like do not count. Or `path` is a URL.
   //   kCorruption       a file is damaged or missing; the message says which, and where.
   //   kUnsupported      written by a newer version.
-  static Result<std::unique_ptr<Database>> open(std::string_view path, const Options& options = {});
+  static Result<std::unique_ptr<Database>> open(Text path, const Options& options = {});
 
   // Connects to a folder that any number of processes share, or to a server's URL; see
   // ashlar/connect.h. It has the errors of open(), and:
   //   kBusy             a process holds the folder through open(), or its holder does not answer.
   //   kInvalidArgument  the URL is malformed, or the server refuses the login.
   //   kIoError          the server cannot be reached, or the folder may not be written.
-  static Result<std::unique_ptr<Database>> connect(std::string_view target,
-                                                   const ConnectOptions& options = {});
+  static Result<std::unique_ptr<Database>> connect(Text target, const ConnectOptions& options = {});
 
   // Waits for background work to end and gives up the folder; everything acknowledged is on disk
-  // then. Ranges, snapshots and pinned values must be gone.
+  // then. If a range, feed, pinned value or open transaction is left, the database is only synced,
+  // with a warning. It stays open until the last of them is gone, and Options::logger, listener and
+  // env must live that long.
   ~Database();
   // Destroys the database and returns what the destructor can only report to Options::logger and
   // Options::listener: that acknowledged writes may be lost. Ok for a null pointer.
@@ -115,33 +124,31 @@ class Database {
   //   kTooLarge         key over 64 KiB or value over 1 GiB; or beyond the limits of an index.
   //   kDuplicate        a unique index has the document's values already, from another key.
   //   kInvalidArgument  empty key, or a negative ttl.
-  Status set(std::string_view key, std::string_view value, const WriteOptions& options = {});
+  Status set(Text key, Text value, const WriteOptions& options = {});
 
   // Stores the value under the prefix and a new_id(), and returns that key.
-  Result<std::string> add(std::string_view prefix, std::string_view value,
-                          const WriteOptions& options = {});
+  Result<std::string> add(Text prefix, Text value, const WriteOptions& options = {});
   // Stores the value only if the key is new, and returns whether it did.
-  Result<bool> insert(std::string_view key, std::string_view value,
-                      const WriteOptions& options = {});
+  Result<bool> insert(Text key, Text value, const WriteOptions& options = {});
 
   // kNotFound when there is no such key, or it has expired.
   Result<std::string> get(std::string_view key, const ReadOptions& options = {}) const;
   // The same into a string whose capacity is reused; `*value` is unspecified after an error.
   Status get(std::string_view key, std::string* value, const ReadOptions& options = {}) const;
+  Status get(argument_internal::Null auto key, auto&&...) const = delete;  // a key is text
   // The same without a copy where the engine can: the value stays in the engine's memory, pinned.
   // That is quicker from some KiB on; values of less than 1 KiB are copied nevertheless.
-  Result<PinnedValue> get_pinned(std::string_view key, const ReadOptions& options = {}) const;
+  Result<PinnedValue> get_pinned(Text key, const ReadOptions& options = {}) const;
 
   // Succeeds whether the key is there or not.
-  Status del(std::string_view key, const WriteOptions& options = {});
+  Status del(Text key, const WriteOptions& options = {});
 
-  Result<bool> exists(std::string_view key, const ReadOptions& options = {}) const;
+  Result<bool> exists(Text key, const ReadOptions& options = {}) const;
 
   // Reads a whole hash, list, set or sorted set that ashlar-server wrote.
   //   kNotFound   there is no such key.
   //   kWrongType  the key holds a plain value or a stream.
-  Result<CollectionValue> get_collection(std::string_view key,
-                                         const ReadOptions& options = {}) const;
+  Result<CollectionValue> get_collection(Text key, const ReadOptions& options = {}) const;
 
   // --- Many keys -------------------------------------------------------------------------------
 
@@ -155,21 +162,29 @@ class Database {
   Status get_many(const std::vector<std::string_view>& keys,
                   std::vector<std::optional<std::string>>* values,
                   const ReadOptions& options = {}) const;
+  // Both also take other ranges of keys, such as a std::vector<std::string>.
+  template <argument_internal::OtherKeyRange Range>
+  auto get_many(Range&& keys, const ReadOptions& options = {}) const {
+    return get_many(argument_internal::Keys(keys).views(), options);
+  }
+  template <argument_internal::OtherKeyRange Range>
+  Status get_many(Range&& keys, std::vector<std::optional<std::string>>* values,
+                  const ReadOptions& options = {}) const {
+    return get_many(argument_internal::Keys(keys).views(), values, options);
+  }
 
   // Entries with from <= key < to; an empty `to` means no upper bound. With `reverse`, from the
   // largest down.
-  EntryRange range(std::string_view from, std::string_view to,
-                   const RangeOptions& options = {}) const;
+  EntryRange range(Text from, Text to, const RangeOptions& options = {}) const;
   // Entries whose key begins with `prefix`; an empty prefix means all.
-  EntryRange prefix(std::string_view prefix, const RangeOptions& options = {}) const;
+  EntryRange prefix(Text prefix, const RangeOptions& options = {}) const;
   // Only the keys of those entries: db->keys("user:").to_vector().
-  KeyRange keys(std::string_view prefix, const RangeOptions& options = {}) const;
+  KeyRange keys(Text prefix, const RangeOptions& options = {}) const;
 
   // Number of live keys that begin with `prefix`. Reads them all.
-  Result<uint64_t> count(std::string_view prefix = {}, const ReadOptions& options = {}) const;
+  Result<uint64_t> count(Text prefix = {}, const ReadOptions& options = {}) const;
   // Number of live keys in [from, to).
-  Result<uint64_t> count_range(std::string_view from, std::string_view to,
-                               const ReadOptions& options = {}) const;
+  Result<uint64_t> count_range(Text from, Text to, const ReadOptions& options = {}) const;
 
   // Applies the batch as a whole: after a crash all of it is there, or nothing.
   Status write(const Batch& batch, const WriteOptions& options = {});
@@ -180,7 +195,7 @@ class Database {
   //   kTooLarge         a bound has more than 65,537 bytes; or, with indexes, there are more
   //                     entries than fit into one commit; or an older snapshot keeps range
   //                     deletions that take a quarter of the memory budget. Nothing was deleted.
-  Status del_range(std::string_view from, std::string_view to, const WriteOptions& options = {});
+  Status del_range(Text from, Text to, const WriteOptions& options = {});
 
   // --- Read, decide, write: as one atomic step ---------------------------------------------------
 
@@ -188,13 +203,11 @@ class Database {
   // the sum. `options.ttl` is that of a key which this makes, a remaining time to live is kept: so
   // a counter that is incremented with one ends that long after its first increment.
   //   kInvalidArgument  the value is no 64-bit integer, the sum would overflow, or a negative ttl.
-  Result<int64_t> increment(std::string_view key, int64_t delta = 1,
-                            const WriteOptions& options = {});
+  Result<int64_t> increment(Text key, Integer delta = 1, const WriteOptions& options = {});
 
   // Stores `desired` (nullopt: deletes) if the value now equals `expected` (nullopt: no such key).
   // Returns whether it did.
-  Result<bool> compare_and_set(std::string_view key, std::optional<std::string_view> expected,
-                               std::optional<std::string_view> desired,
+  Result<bool> compare_and_set(Text key, OptionalText expected, OptionalText desired,
                                const WriteOptions& options = {});
 
   // --- Transactions ------------------------------------------------------------------------------
@@ -209,16 +222,24 @@ class Database {
   // returns is the result. It must have no other effect than on the transaction and what it
   // returns.
   //   kInvalidArgument  within begin_transaction() and commit(): this would be another transaction.
-  template <typename Body>
-  auto transact(Body&& body, const TransactionOptions& options = {})
-      -> std::invoke_result_t<Body&, Transaction&> {
-    std::optional<std::invoke_result_t<Body&, Transaction&>> result;
-    Status done = run_attempts(options, [&](Transaction& transaction) {
-      result.emplace(body(transaction));
-      return status_of(*result);
-    });
-    if (!done.ok()) return done;
-    return *std::move(result);
+  template <typename Body, typename Outcome = std::invoke_result_t<Body&, Transaction&>,
+            bool kHasStatus = argument_internal::HasStatus<Outcome>>
+  std::conditional_t<kHasStatus, Outcome, Status> transact(Body&& body,
+                                                           const TransactionOptions& options = {}) {
+    static_assert(kHasStatus,
+                  "the body of transact() must return a Status or a Result, so that an error rolls "
+                  "back; with ashlar/ashlar.h it may return anything");
+    if constexpr (kHasStatus) {
+      std::optional<Outcome> result;
+      Status done = run_attempts(options, [&](Transaction& transaction) {
+        result.emplace(body(transaction));
+        return status_of(*result);
+      });
+      if (!done.ok()) return done;
+      return *std::move(result);
+    } else {
+      return {};
+    }
   }
 
   // The steps of transact(), for a body that cannot be a blocking function. After `conflicts`
@@ -249,14 +270,13 @@ class Database {
   // What is at a path ($.address.city; see ashlar/update.h), as JSON.
   //   kNotFound         no such key, or nothing at the path.
   //   kInvalidArgument  the value is no JSON, or the path is wrong.
-  Result<std::string> get_path(std::string_view key, std::string_view path,
-                               const ReadOptions& options = {}) const;
+  Result<std::string> get_path(Text key, Text path, const ReadOptions& options = {}) const;
   // Changes parts of a document, as one atomic step. A remaining time to live is kept;
   // `options.ttl` is that of a key which an upsert creates.
   //   kNotFound         no such key, unless the update is an upsert.
   //   kInvalidArgument  the value is no JSON, or a change is wrong or does not fit the document, or
   //                     a negative ttl.
-  Status update(std::string_view key, const Update& update, const WriteOptions& options = {});
+  Status update(Text key, const Update& update, const WriteOptions& options = {});
 
   // --- Indexes over JSON documents; see ashlar/index.h ------------------------------------------
 
@@ -279,57 +299,50 @@ class Database {
   // The documents whose key begins with `prefix` that match the filter, in either of its spellings.
   // A failure is the range's status: kInvalidArgument, with the place, for a filter or option that
   // is wrong.
-  DocumentRange find(std::string_view prefix, std::string_view filter,
-                     const QueryOptions& options = {}) const;
+  DocumentRange find(Text prefix, Text filter, const QueryOptions& options = {}) const;
   // The first of them; kNotFound for none.
-  Result<Document> find_one(std::string_view prefix, std::string_view filter,
-                            const QueryOptions& options = {}) const;
+  Result<Document> find_one(Text prefix, Text filter, const QueryOptions& options = {}) const;
   // How many there are, after skip and limit.
-  Result<uint64_t> count_where(std::string_view prefix, std::string_view filter,
-                               const QueryOptions& options = {}) const;
+  Result<uint64_t> count_where(Text prefix, Text filter, const QueryOptions& options = {}) const;
   // How many have each of the values of distinct(), in their order.
-  Result<std::vector<ValueCount>> count_by(std::string_view prefix, std::string_view field,
-                                           std::string_view filter = {},
+  Result<std::vector<ValueCount>> count_by(Text prefix, Text field, Text filter = {},
                                            const QueryOptions& options = {}) const;
   // The different values of a field, in their order; elements of arrays each on their own, a
   // missing value as null. `skip` and `limit` count the documents that match, not the values: with
   // a limit of 10 the values of ten documents are looked at. Sorting, projection and resume tokens
   // do not apply.
-  JsonRange distinct(std::string_view prefix, std::string_view field, std::string_view filter = {},
+  JsonRange distinct(Text prefix, Text field, Text filter = {},
                      const QueryOptions& options = {}) const;
   // One JSON object for each group, in the order of the groups' values. Of the options the same is
   // true: `skip` and `limit` count documents, not groups.
-  JsonRange group(std::string_view prefix, const Grouping& grouping, std::string_view filter = {},
+  JsonRange group(Text prefix, const Grouping& grouping, Text filter = {},
                   const QueryOptions& options = {}) const;
   // Changes the documents found, all of them in one transaction, and returns their number. `update`
   // is a merge patch, {"city": "Rome", "old": null}, or has MongoDB's operators, such as $set,
   // $inc and $pull (docs/reference/QUERIES.md). Times to live stay. See also QueryOptions::upsert.
   //   kTooLarge  more than fits into one commit; nothing was changed.
   //   kConflict  others changed documents among them during each of a hundred attempts.
-  Result<uint64_t> update_where(std::string_view prefix, std::string_view filter,
-                                std::string_view update, const QueryOptions& options = {});
-  // Changes the first one atomically, and returns its new form; kNotFound for none.
-  Result<Document> update_one(std::string_view prefix, std::string_view filter,
-                              std::string_view update, const QueryOptions& options = {});
-  // Deletes them, as update_where() changes them.
-  Result<uint64_t> delete_where(std::string_view prefix, std::string_view filter,
+  Result<uint64_t> update_where(Text prefix, Text filter, Text update,
                                 const QueryOptions& options = {});
+  // Changes the first one atomically, and returns its new form; kNotFound for none.
+  Result<Document> update_one(Text prefix, Text filter, Text update,
+                              const QueryOptions& options = {});
+  // Deletes them, as update_where() changes them.
+  Result<uint64_t> delete_where(Text prefix, Text filter, const QueryOptions& options = {});
   // Runs find() to its end and tells how.
-  Result<Explanation> explain(std::string_view prefix, std::string_view filter,
-                              const QueryOptions& options = {}) const;
+  Result<Explanation> explain(Text prefix, Text filter, const QueryOptions& options = {}) const;
 
   // --- Time to live ------------------------------------------------------------------------------
 
   // Time left; nullopt for a key that never expires; kNotFound for none.
-  Result<std::optional<std::chrono::milliseconds>> ttl(std::string_view key,
+  Result<std::optional<std::chrono::milliseconds>> ttl(Text key,
                                                        const ReadOptions& options = {}) const;
   // The exact expiry time, in milliseconds since 1970; otherwise as ttl(). See Batch::set_until().
-  Result<std::optional<uint64_t>> expires_at_ms(std::string_view key,
-                                                const ReadOptions& options = {}) const;
+  Result<std::optional<uint64_t>> expires_at_ms(Text key, const ReadOptions& options = {}) const;
   // Makes the key permanent; kNotFound for none.
-  Status persist(std::string_view key, const WriteOptions& options = {});
+  Status persist(Text key, const WriteOptions& options = {});
   // Lets the key expire at `at`; a moment that has passed deletes it. kNotFound for none.
-  Status expire(std::string_view key, std::chrono::system_clock::time_point at,
+  Status expire(Text key, std::chrono::system_clock::time_point at,
                 const WriteOptions& options = {});
 
   // --- Moments -----------------------------------------------------------------------------------
@@ -368,7 +381,7 @@ class Database {
   // An existing folder is accepted if it holds lost+found or hidden files, and nothing else.
   //   kInvalidArgument  there is something else called `destination`.
   //   kBusy             opened read-only, and the writer took files away: open anew, try again.
-  Status checkpoint(std::string_view destination) const;
+  Status checkpoint(Text destination) const;
 
   // Adds a backup of the database as it is now to the backup folder; see ashlar/backup.h. Copies
   // only what no earlier backup there has.
@@ -376,7 +389,7 @@ class Database {
   //   kBusy             another backup into it is under way; or as of checkpoint().
   //   kCorruption       a file to be copied is damaged, as the message says; the earlier backups
   //                     stay.
-  Result<BackupInfo> backup(std::string_view folder) const;
+  Result<BackupInfo> backup(Text folder) const;
 
   // Of one that was opened read-only: whether the folder has to be opened anew to see everything
   // that was committed before this call. Also true when in doubt, or if only files have changed.
@@ -393,6 +406,10 @@ class Database {
   struct Parts;
 
   explicit Database(std::unique_ptr<Parts> parts);
+  // For Parts::view, which owns nothing.
+  explicit Database(Parts& parts);
+  // Gives up the leases. If others still hold some, it syncs and returns the outcome.
+  std::optional<Status> leave_to_leases();
   // The calling thread's transaction; null if it has none.
   Transaction* bound_transaction() const;
   // As bound_transaction(), and records the write for the warnings about lost writes.
@@ -404,8 +421,9 @@ class Database {
   Status run_attempts(const TransactionOptions& options,
                       const std::function<Status(Transaction&)>& body);
 
-  std::unique_ptr<Parts> parts_;
+  std::shared_ptr<Parts> parts_;
   Engine* engine_;  // one of the parts; null in a database from connect()
+  std::vector<std::shared_ptr<void>> leases_;  // see DatabaseInternals::lease()
 };
 
 }  // namespace ashlar

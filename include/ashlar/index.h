@@ -22,6 +22,7 @@
 // about 60 KiB; a write that would exceed this fails with kTooLarge.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -39,6 +40,7 @@ struct IndexField {
   IndexField() = default;
   IndexField(const char* path_text) : path(path_text) {}             // NOLINT
   IndexField(std::string path_text) : path(std::move(path_text)) {}  // NOLINT
+  IndexField(std::nullptr_t) = delete;  // 0 is not a direction: write descending("age")
 
   friend bool operator==(const IndexField&, const IndexField&) = default;
 };
@@ -88,6 +90,10 @@ enum class IndexState : unsigned char {
 
 // "building", "ready", "failed".
 std::string_view to_string(IndexState state);
+template <typename Traits>
+auto& operator<<(std::basic_ostream<char, Traits>& out, IndexState state) {
+  return out << to_string(state);
+}
 
 // An index as it is at this moment.
 struct IndexInfo {

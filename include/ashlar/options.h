@@ -127,7 +127,7 @@ struct WriteOptions {
 };
 
 struct ReadOptions {
-  // Read as of this moment; null means now. Must outlive the call, or the range.
+  // Read as of this moment; null means now. Must outlive the call.
   const Snapshot* snapshot = nullptr;
 };
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "ashlar/arguments.h"
 #include "ashlar/options.h"
 #include "ashlar/result.h"
 
@@ -16,6 +17,6 @@ namespace ashlar {
 // empty string. A folder that already holds files passes, as does a path that starts with "./".
 // `env` is as in Options.
 //   kInvalidArgument  the path is a URL.
-Result<std::string> check_folder_path(std::string_view path, Env* env = nullptr);
+Result<std::string> check_folder_path(argument_internal::Text path, Env* env = nullptr);
 
 }  // namespace ashlar

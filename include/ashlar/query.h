@@ -67,7 +67,7 @@ struct QueryOptions {
   // Overrules the planner: "scan", "index NAME", "intersect NAME NAME …", "union", "keys". Empty:
   // it chooses.
   std::string plan{};
-  // As of this moment; null: now. Must outlive the range. Not inside transactions.
+  // As of this moment; null: now. Not inside transactions.
   const Snapshot* snapshot = nullptr;
   // Called every now and then while the query runs, with the number of documents and index entries
   // looked at so far; false ends it with kAborted.
@@ -108,8 +108,7 @@ class DocumentCursor : public Cursor {
   virtual std::string resume_token() const = 0;
 };
 
-// The documents found: key and JSON text. Single-pass, like EntryRange. It must be gone before the
-// database is closed, or the transaction ended.
+// The documents found: key and JSON text. Single-pass, like EntryRange.
 //
 // Threads: one at a time.
 class DocumentRange : public EntryRange {

@@ -1,12 +1,14 @@
 // Reading entries in key order: single-pass ranges for `for` loops and std::views.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <iterator>
 #include <memory>
 #include <ranges>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "ashlar/status.h"
@@ -18,6 +20,25 @@ struct Entry {
   std::string_view key;
   std::string_view value;
 };
+
+namespace range_internal {
+class Handle;
+struct Outcome;
+struct Access;
+
+// What the ranges of one cursor share. A copy of the cursor shares nothing.
+struct Sharing {
+  Sharing() = default;
+  Sharing(const Sharing&) noexcept {}
+  Sharing& operator=(const Sharing&) noexcept { return *this; }
+
+  // Keeps the database open, and takes warnings. Null until the range reaches the program.
+  std::shared_ptr<void> database;
+  std::shared_ptr<Outcome> outcome;  // null until the range is moved
+  std::atomic<unsigned> copies{0};
+  bool is_error_read = false;
+};
+}  // namespace range_internal
 
 // What produces the entries of a range; implemented by the engine, transactions and queries.
 class Cursor {
@@ -35,7 +56,64 @@ class Cursor {
   // Where every move leaves them: a loop asks for both at each entry.
   bool valid_ = false;
   Entry entry_{};
+
+ private:
+  friend class range_internal::Handle;
+  friend struct range_internal::Access;
+
+  range_internal::Sharing sharing_;
 };
+
+namespace range_internal {
+
+// The part of a range that owns its cursor, or holds the reason why it has none.
+class Handle {
+ public:
+  Handle() = default;
+  explicit Handle(std::unique_ptr<Cursor> cursor) : cursor_(cursor.release()) {}
+  explicit Handle(Status status) : failure_(std::move(status)) {}
+  Handle(const Handle& other)
+      : failure_(other.failure_), cursor_(other.cursor_), moved_to_(other.moved_to_) {
+    if (cursor_ != nullptr) ++cursor_->sharing_.copies;
+  }
+  Handle(Handle&& other) noexcept {
+    swap(other);
+    if (cursor_ != nullptr ? cursor_->sharing_.database != nullptr : !failure_.ok())
+      other.follow(*this);
+  }
+  Handle& operator=(Handle other) noexcept {
+    swap(other);
+    return *this;
+  }
+  ~Handle() {
+    if (cursor_ != nullptr) release();
+  }
+
+  // Why the range ended before its last entry; ok at a true end. A range that was moved from has
+  // the status of the one that it was moved to.
+  const Status& status() const;
+
+ protected:
+  // Null if the range could not be opened, or was moved from.
+  Cursor* cursor() const { return cursor_; }
+
+ private:
+  friend struct Access;
+
+  void swap(Handle& other) noexcept {
+    std::swap(failure_, other.failure_);
+    std::swap(cursor_, other.cursor_);
+    moved_to_.swap(other.moved_to_);
+  }
+  void follow(const Handle& heir) noexcept;
+  void release() noexcept;
+
+  Status failure_;
+  Cursor* cursor_ = nullptr;  // owned together with the copies
+  std::shared_ptr<Outcome> moved_to_;
+};
+
+}  // namespace range_internal
 
 // The entries of one consistent moment, in key order (bytewise, unsigned), or reversed.
 //
@@ -44,12 +122,15 @@ class Cursor {
 //   if (!range.status().ok()) …   // the loop ended early: an error, not the end of the data
 //
 // A range holds the moment at which it was made, however long it lives, and the disk space and
-// memory that this takes; it must be gone before the database is closed. If advancing it throws
-// std::bad_alloc, it has ended there, whatever its status says.
+// memory that this takes. It keeps the database open. If advancing it throws std::bad_alloc, it has
+// ended there, whatever its status says.
 //
-// Threads: one at a time.
+// Copies share their position and status, as those of std::filesystem::directory_iterator do. So
+// `range | std::views::take(2)` advances `range`, whose status() then tells of an error.
+//
+// Threads: one at a time, for a range and its copies together.
 template <typename Element, Element (*Project)(const Entry&)>
-class BasicRange : public std::ranges::view_interface<BasicRange<Element, Project>> {
+class BasicRange : public range_internal::Handle, public std::ranges::view_base {
  public:
   class Iterator {
    public:
@@ -74,15 +155,14 @@ class BasicRange : public std::ranges::view_interface<BasicRange<Element, Projec
   };
 
   BasicRange() = default;
-  explicit BasicRange(std::unique_ptr<Cursor> cursor) : cursor_(std::move(cursor)) {}
+  explicit BasicRange(std::unique_ptr<Cursor> cursor) : Handle(std::move(cursor)) {}
   // A range that is empty because it could not be opened.
-  explicit BasicRange(Status status) : failure_(std::move(status)) {}
+  explicit BasicRange(Status status) : Handle(std::move(status)) {}
 
-  Iterator begin() const { return Iterator(cursor_.get()); }
+  Iterator begin() const { return Iterator(cursor()); }
   std::default_sentinel_t end() const { return {}; }
-
-  // Why the range ended before its last entry; ok at a true end.
-  const Status& status() const { return cursor_ ? cursor_->status() : failure_; }
+  Iterator cbegin() const { return begin(); }
+  std::default_sentinel_t cend() const { return {}; }
 
   // Copies out what is left. Check status() afterwards.
   auto to_vector() const {
@@ -98,14 +178,6 @@ class BasicRange : public std::ranges::view_interface<BasicRange<Element, Projec
     }
     return out;
   }
-
- protected:
-  // Null if the range could not be opened, or was moved from.
-  Cursor* cursor() const { return cursor_.get(); }
-
- private:
-  std::unique_ptr<Cursor> cursor_;
-  Status failure_;
 };
 
 // Word by word, as a cursor has just stored them: a wider load would wait for them to reach the

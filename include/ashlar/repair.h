@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "ashlar/arguments.h"
 #include "ashlar/options.h"
 #include "ashlar/status.h"
 
@@ -91,7 +92,7 @@ struct RepairReport {
 //   kInvalidArgument  `destination` exists, or lies in `path`.
 //   kUnsupported      a file was written by a newer version.
 //   kIoError, kNoSpace: of the new folder. The report then says what was found by then.
-Status repair(std::string_view path, std::string_view destination, const RepairOptions& options,
-              RepairReport* report);
+Status repair(argument_internal::Text path, argument_internal::Text destination,
+              const RepairOptions& options, RepairReport* report);
 
 }  // namespace ashlar

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <type_traits>
 #include <utility>
 
 #include "ashlar/status.h"
@@ -14,7 +15,7 @@ namespace ashlar {
 // Holds either a T or a Status that is not ok.
 //
 // Reading the value of a failed Result is a programming error and ends the process with the
-// status on standard error; test ok() first, or use value_or().
+// status on standard error; test ok() first.
 template <typename T>
 class [[nodiscard]] Result {
  public:
@@ -24,7 +25,16 @@ class [[nodiscard]] Result {
   }
 
   bool ok() const noexcept { return value_.has_value(); }
-  explicit operator bool() const noexcept { return ok(); }
+  // Whether the call succeeded, whatever its value is.
+  explicit operator bool() const& noexcept { return ok(); }
+  ASHLAR_USAGE_WARNING(
+      "this tests whether the call succeeded, not its answer: write .value() for the answer, or "
+      ".ok() for success")
+  explicit operator bool() const&& noexcept
+    requires(std::is_arithmetic_v<T> || requires(T value) { value.has_value(); })
+  {
+    return ok();
+  }
   const Status& status() const& noexcept { return status_; }
   Status status() && noexcept { return std::move(status_); }
 
@@ -40,6 +50,7 @@ class [[nodiscard]] Result {
     require();
     return std::move(*value_);
   }
+  // It returns `otherwise` after any failure, so it takes an I/O error or corruption for absence.
   template <typename U>
   T value_or(U&& otherwise) const& {
     return value_ ? *value_ : static_cast<T>(std::forward<U>(otherwise));
@@ -69,5 +80,10 @@ template <typename T>
 const Status& status_of(const Result<T>& result) noexcept {
   return result.status();
 }
+
+namespace argument_internal {
+template <typename T>
+concept HasStatus = requires(const T& outcome) { status_of(outcome); };
+}  // namespace argument_internal
 
 }  // namespace ashlar

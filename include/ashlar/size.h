@@ -14,7 +14,7 @@ namespace ashlar {
 // Flushed entries count with their compressed size, and overwritten or deleted ones count until
 // compaction drops them. Indexes and the elements of a server's collections do not count. On a
 // cluster, the result covers the replicas on one node.
-Result<uint64_t> approximate_size(const Database& database, std::string_view from,
-                                  std::string_view to);
+Result<uint64_t> approximate_size(const Database& database, argument_internal::Text from,
+                                  argument_internal::Text to);
 
 }  // namespace ashlar

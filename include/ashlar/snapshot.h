@@ -8,8 +8,8 @@ namespace ashlar {
 
 // Made by Database::snapshot(); ends with the object. While it lives, compaction keeps the versions
 // that it can see, so a snapshot held for long costs disk space in proportion to what is
-// overwritten. Entries that expire do so in a snapshot, too. Must be gone before the database is
-// closed. Calls of another Database refuse it with kInvalidArgument.
+// overwritten. Entries that expire do so in a snapshot, too. Calls of another Database refuse it
+// with kInvalidArgument.
 //
 // Threads: any number may read through one Snapshot.
 class Snapshot {

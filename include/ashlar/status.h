@@ -1,10 +1,13 @@
 // How every call of Ashlar reports failure: a code for the program, a message for the person.
 #pragma once
 
+#include <iosfwd>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
+
+#include "ashlar/compiler.h"
 
 namespace ashlar {
 
@@ -32,6 +35,10 @@ enum class StatusCode : unsigned char {
 
 // The code's name as printed: "not found", "invalid argument", …
 std::string_view to_string(StatusCode code);
+template <typename Traits>
+auto& operator<<(std::basic_ostream<char, Traits>& out, StatusCode code) {
+  return out << to_string(code);
+}
 
 // Refines a code for Ashlar's own layers. Its values are not part of the API.
 enum class StatusSubcode : unsigned char;
@@ -79,6 +86,11 @@ class [[nodiscard]] Status {
   }
   // "corruption: 000007.table: page 3: checksum does not match"; "ok" on success.
   std::string to_string() const;
+  // A template, so that a program's own operator comes first.
+  template <typename Traits>
+  friend auto& operator<<(std::basic_ostream<char, Traits>& out, const Status& status) {
+    return out << status.to_string();
+  }
 
  private:
   struct State {

@@ -30,6 +30,7 @@
 #include <string_view>
 #include <vector>
 
+#include "ashlar/arguments.h"
 #include "ashlar/batch.h"
 #include "ashlar/collection.h"
 #include "ashlar/options.h"
@@ -66,7 +67,7 @@ struct TransactionOptions {
 };
 
 // Movable; rolls back when it goes out of scope. Memory: in proportion to what it read and wrote.
-// Must be gone before the database is closed.
+// Until it ends, it keeps the database open.
 //
 // Functions that Database has, too, mean the same here and have the same errors, besides:
 //   kInvalidArgument  the transaction has ended, or is read-only and this is a write.
@@ -79,80 +80,80 @@ struct TransactionOptions {
 //
 // Threads: one at a time.
 class Transaction {
+  // Text is a std::string_view or a path, Flag a bool, and Integer an int64_t.
+  using Text = argument_internal::Text;
+  using OptionalText = argument_internal::OptionalText;
+  using Flag = argument_internal::Flag;
+  using Integer = argument_internal::Integer;
+
  public:
   explicit Transaction(std::shared_ptr<TransactionState> state);
   Transaction(Transaction&&) noexcept;
   Transaction& operator=(Transaction&&) noexcept;
   ~Transaction();
 
-  Status set(std::string_view key, std::string_view value,
-             std::chrono::milliseconds ttl = std::chrono::milliseconds{0});
-  Result<std::string> add(std::string_view prefix, std::string_view value,
-                          std::chrono::milliseconds ttl = {});
-  Result<bool> insert(std::string_view key, std::string_view value,
-                      std::chrono::milliseconds ttl = {});
+  Status set(Text key, Text value, std::chrono::milliseconds ttl = std::chrono::milliseconds{0});
+  Result<std::string> add(Text prefix, Text value, std::chrono::milliseconds ttl = {});
+  Result<bool> insert(Text key, Text value, std::chrono::milliseconds ttl = {});
   Result<std::string> get(std::string_view key);
   Status get(std::string_view key, std::string* value);
+  Status get(argument_internal::Null auto key, auto&&...) = delete;  // a key is text
   Result<std::vector<std::optional<std::string>>> get_many(
       const std::vector<std::string_view>& keys);
   Status get_many(const std::vector<std::string_view>& keys,
                   std::vector<std::optional<std::string>>* values);
-  Status del(std::string_view key);
-  Result<bool> exists(std::string_view key);
-  Result<CollectionValue> get_collection(std::string_view key);
+  template <argument_internal::OtherKeyRange Range, typename... Values>
+  auto get_many(Range&& keys, Values*... values) {
+    return get_many(argument_internal::Keys(keys).views(), values...);
+  }
+  Status del(Text key);
+  Result<bool> exists(Text key);
+  Result<CollectionValue> get_collection(Text key);
   // `ttl` is that of sets that have none.
   Status write(const Batch& batch, std::chrono::milliseconds ttl = {});
-  Status del_range(std::string_view from, std::string_view to);
+  Status del_range(Text from, Text to);
 
   // What was looked at counts as read, as far as the range was consumed. The range sees writes that
   // are made while it is open, if they lie ahead of it. It may be read on when the transaction has
   // ended, and then still shows what the transaction saw.
-  EntryRange range(std::string_view from, std::string_view to, bool reverse = false,
-                   uint64_t limit = UINT64_MAX);
-  EntryRange prefix(std::string_view prefix, bool reverse = false, uint64_t limit = UINT64_MAX);
-  KeyRange keys(std::string_view prefix, bool reverse = false, uint64_t limit = UINT64_MAX);
-  Result<uint64_t> count(std::string_view prefix = {});
-  Result<uint64_t> count_range(std::string_view from, std::string_view to);
+  EntryRange range(Text from, Text to, Flag reverse = false, uint64_t limit = UINT64_MAX);
+  EntryRange prefix(Text prefix, Flag reverse = false, uint64_t limit = UINT64_MAX);
+  KeyRange keys(Text prefix, Flag reverse = false, uint64_t limit = UINT64_MAX);
+  Result<uint64_t> count(Text prefix = {});
+  Result<uint64_t> count_range(Text from, Text to);
 
-  Result<int64_t> increment(std::string_view key, int64_t delta = 1,
+  Result<int64_t> increment(Text key, Integer delta = 1,
                             std::chrono::milliseconds ttl = std::chrono::milliseconds{0});
-  Result<bool> compare_and_set(std::string_view key, std::optional<std::string_view> expected,
-                               std::optional<std::string_view> desired,
+  Result<bool> compare_and_set(Text key, OptionalText expected, OptionalText desired,
                                std::chrono::milliseconds ttl = std::chrono::milliseconds{0});
-  Result<std::optional<std::chrono::milliseconds>> ttl(std::string_view key);
-  Result<std::optional<uint64_t>> expires_at_ms(std::string_view key);
-  Status persist(std::string_view key);
-  Status expire(std::string_view key, std::chrono::system_clock::time_point at);
+  Result<std::optional<std::chrono::milliseconds>> ttl(Text key);
+  Result<std::optional<uint64_t>> expires_at_ms(Text key);
+  Status persist(Text key);
+  Status expire(Text key, std::chrono::system_clock::time_point at);
 
   // Queries see the transaction's own writes; the ranges of keys and of index entries that they
   // looked at count as read. What is written while a range of documents is open may be seen in it,
   // or not (docs/reference/QUERIES.md), but no document comes twice.
   // Behind the transaction's end a range may end in kInvalidArgument.
-  DocumentRange find(std::string_view prefix, std::string_view filter,
-                     const QueryOptions& options = {});
-  Result<Document> find_one(std::string_view prefix, std::string_view filter,
-                            const QueryOptions& options = {});
-  Result<std::vector<ValueCount>> count_by(std::string_view prefix, std::string_view field,
-                                           std::string_view filter = {},
+  DocumentRange find(Text prefix, Text filter, const QueryOptions& options = {});
+  Result<Document> find_one(Text prefix, Text filter, const QueryOptions& options = {});
+  Result<std::vector<ValueCount>> count_by(Text prefix, Text field, Text filter = {},
                                            const QueryOptions& options = {});
-  Result<uint64_t> count_where(std::string_view prefix, std::string_view filter,
-                               const QueryOptions& options = {});
-  JsonRange distinct(std::string_view prefix, std::string_view field, std::string_view filter = {},
-                     const QueryOptions& options = {});
-  JsonRange group(std::string_view prefix, const Grouping& grouping, std::string_view filter = {},
+  Result<uint64_t> count_where(Text prefix, Text filter, const QueryOptions& options = {});
+  JsonRange distinct(Text prefix, Text field, Text filter = {}, const QueryOptions& options = {});
+  JsonRange group(Text prefix, const Grouping& grouping, Text filter = {},
                   const QueryOptions& options = {});
-  Result<uint64_t> update_where(std::string_view prefix, std::string_view filter,
-                                std::string_view update, const QueryOptions& options = {});
-  Result<Document> update_one(std::string_view prefix, std::string_view filter,
-                              std::string_view update, const QueryOptions& options = {});
-  Result<uint64_t> delete_where(std::string_view prefix, std::string_view filter,
+  Result<uint64_t> update_where(Text prefix, Text filter, Text update,
                                 const QueryOptions& options = {});
-  Result<Explanation> explain(std::string_view prefix, std::string_view filter,
+  Result<Document> update_one(Text prefix, Text filter, Text update,
                               const QueryOptions& options = {});
+  Result<uint64_t> delete_where(Text prefix, Text filter, const QueryOptions& options = {});
+  Result<Explanation> explain(Text prefix, Text filter, const QueryOptions& options = {});
 
-  Result<std::string> get_path(std::string_view key, std::string_view path);
+  Result<std::string> get_path(Text key, Text path);
   Status update(std::string_view key, const Update& update);
   Status update(std::string_view key, const Update& update, std::chrono::milliseconds ttl);
+  Status update(argument_internal::Null auto key, auto&&...) = delete;  // a key is text
 
   // Marks the writes so far under a name; a later one of the same name hides the earlier.
   Status savepoint(std::string_view name);

@@ -11,6 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include "ashlar/arguments.h"
+
 namespace ashlar {
 
 // A list of changes, made one after the other, all of them or none. Paths mean at most one value:
@@ -30,6 +32,8 @@ namespace ashlar {
 //
 // Threads: as a plain value.
 class Update {
+  using Text = argument_internal::Text;
+
  public:
   enum class Kind : unsigned char {
     kSet,
@@ -54,50 +58,34 @@ class Update {
 
   // Sets what the path means; $ is the whole document. An array's size as index means a new
   // element.
-  Update& set(std::string_view path, std::string_view json) { return add(Kind::kSet, path, json); }
+  Update& set(Text path, Text json) { return add(Kind::kSet, path, json); }
   // Removes a member or element; what is not there stays away.
-  Update& unset(std::string_view path) { return add(Kind::kUnset, path, {}); }
+  Update& unset(Text path) { return add(Kind::kUnset, path, {}); }
   // Adds a number to a number, integers exactly; a missing one counts as 0.
-  Update& increment(std::string_view path, std::string_view amount = "1") {
-    return add(Kind::kIncrement, path, amount);
-  }
+  Update& increment(Text path, Text amount = "1") { return add(Kind::kIncrement, path, amount); }
   // Adds an element behind the last one of an array, which is made if it is missing.
-  Update& append(std::string_view path, std::string_view json) {
-    return add(Kind::kAppend, path, json);
-  }
+  Update& append(Text path, Text json) { return add(Kind::kAppend, path, json); }
   // JSON Merge Patch (RFC 7386) of the whole document.
-  Update& merge(std::string_view patch) { return add(Kind::kMerge, {}, patch); }
+  Update& merge(Text patch) { return add(Kind::kMerge, {}, patch); }
 
   // The following calls are MongoDB's operators and take the same operands (QUERIES.md).
 
   // $addToSet: appends a value, or each of {"$each": [...]}, unless the array holds an equal one.
-  Update& add_to_set(std::string_view path, std::string_view json) {
-    return add(Kind::kAddToSet, path, json);
-  }
+  Update& add_to_set(Text path, Text json) { return add(Kind::kAddToSet, path, json); }
   // $pull: removes the elements that equal a value or match a condition such as {"$lt": 5}.
-  Update& pull(std::string_view path, std::string_view json) {
-    return add(Kind::kPull, path, json);
-  }
+  Update& pull(Text path, Text json) { return add(Kind::kPull, path, json); }
   // $pop: removes the first or the last element of an array.
-  Update& pop_first(std::string_view path) { return add(Kind::kPop, path, "-1"); }
-  Update& pop_last(std::string_view path) { return add(Kind::kPop, path, "1"); }
+  Update& pop_first(Text path) { return add(Kind::kPop, path, "-1"); }
+  Update& pop_last(Text path) { return add(Kind::kPop, path, "1"); }
   // $rename: moves a member to another path, replacing what is there.
-  Update& rename(std::string_view path, std::string_view new_path) {
-    return add(Kind::kRename, path, new_path);
-  }
+  Update& rename(Text path, Text new_path) { return add(Kind::kRename, path, new_path); }
   // $min and $max: store the value if it is smaller, or larger, than the current one.
-  Update& minimum(std::string_view path, std::string_view json) {
-    return add(Kind::kMinimum, path, json);
-  }
-  Update& maximum(std::string_view path, std::string_view json) {
-    return add(Kind::kMaximum, path, json);
-  }
+  Update& minimum(Text path, Text json) { return add(Kind::kMinimum, path, json); }
+  Update& maximum(Text path, Text json) { return add(Kind::kMaximum, path, json); }
   // $mul: multiplies a number; a missing one becomes 0.
-  Update& multiply(std::string_view path, std::string_view factor) {
-    return add(Kind::kMultiply, path, factor);
-  }
+  Update& multiply(Text path, Text factor) { return add(Kind::kMultiply, path, factor); }
   // Any update that update_where takes: {"$push": {"log": {"$each": [1, 2], "$slice": -10}}}.
-  Update& operators(std::string_view json) { return add(Kind::kOperators, {}, json); }
+  Update& operators(Text json) { return add(Kind::kOperators, {}, json); }
 
   // If the key is missing, applies the changes to {} and stores the result, with the call's ttl.
   Update& upsert(bool enabled = true) {

@@ -1,6 +1,7 @@
 // A value read without a copy, unless it is small.
 #pragma once
 
+#include <iosfwd>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -8,7 +9,7 @@
 namespace ashlar {
 
 // Bytes that stay where the engine has them for as long as this object lives. Holding many for long
-// keeps memory that compaction would free. Must be gone before the database is closed.
+// keeps memory that compaction would free. It keeps the database open.
 //
 // Threads: one at a time; may be moved to and destroyed on another.
 class PinnedValue {
@@ -21,6 +22,10 @@ class PinnedValue {
   std::string_view view() const { return bytes_; }
   operator std::string_view() const { return bytes_; }  // NOLINT(google-explicit-constructor)
   std::size_t size() const { return bytes_.size(); }
+  template <typename Traits>
+  friend auto& operator<<(std::basic_ostream<char, Traits>& out, const PinnedValue& value) {
+    return out << value.bytes_;
+  }
 
  private:
   std::string_view bytes_;

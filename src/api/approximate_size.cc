@@ -143,8 +143,8 @@ Result<uint64_t> approximate_stored_size(const Engine& engine, const StoredRange
   return bytes;
 }
 
-Result<uint64_t> approximate_size(const Database& database, std::string_view from,
-                                  std::string_view to) {
+Result<uint64_t> approximate_size(const Database& database, argument_internal::Text from,
+                                  argument_internal::Text to) {
   if (rpc::Delegate* const delegate = DatabaseInternals::delegate(database)) {
     return delegate->ask<uint64_t>(
         {.method = rpc::Method::kApproximateSize, .key = from, .value = to});

@@ -49,8 +49,7 @@ void put_in_order(CollectionValue* collection) {
   std::ranges::sort(collection->elements, {}, &CollectionValue::Element::member);
 }
 
-Result<CollectionValue> Database::get_collection(std::string_view key,
-                                                 const ReadOptions& options) const {
+Result<CollectionValue> Database::get_collection(Text key, const ReadOptions& options) const {
   if (engine_ == nullptr) {
     return parts_->delegate->ask<CollectionValue>(
         {.method = rpc::Method::kGetCollection, .key = key, .snapshot = options.snapshot});
@@ -62,7 +61,7 @@ Result<CollectionValue> Database::get_collection(std::string_view key,
   return read_collection(reader, key);
 }
 
-Result<CollectionValue> Transaction::get_collection(std::string_view key) {
+Result<CollectionValue> Transaction::get_collection(Text key) {
   if (state_ != nullptr) return read_collection(*state_, key);
   return rpc::delegate_of(state_)->ask<CollectionValue>(
       {.method = rpc::Method::kGetCollection, .key = key});

@@ -12,6 +12,7 @@
 #include "api/usage_warning.h"
 #include "api/write_path.h"
 #include "ashlar/path.h"
+#include "base/best_effort.h"
 #include "base/epoch.h"
 #include "base/head_mark.h"
 #include "base/key_prefix.h"
@@ -24,6 +25,7 @@
 #include "index/index_catalogue.h"
 #include "index/indexed_write.h"
 #include "txn/range_cursor.h"
+#include "txn/range_handle.h"
 #include "txn/transaction_state.h"
 
 namespace ashlar {
@@ -71,15 +73,17 @@ Result<std::unique_ptr<Engine>> open_engine(const std::string& path, const Optio
   }
 }
 
-// A range from another process can fail at any time, and a loop alone would not show that.
-template <typename Range>
-Range reporting(Range range, UsageCheck& check) {
-  return Range(std::make_unique<ReportingCursor<Range>>(std::move(range), check));
+// Calls `open` for a range, which a program gets with a lease, and the library without.
+template <typename Open>
+auto open_checked(const Database& database, const Open& open) {
+  const InnerCalls inner;
+  return hand_out(open(), inner.is_outermost() ? DatabaseInternals::lease(database) : nullptr);
 }
 
 // Has the calls of a transaction checked, unless the library needs it for a call of its own.
 template <typename Begin>
-auto begin_checked(UsageCheck& check, const TransactionOptions& options, const Begin& begin) {
+auto begin_checked(const Database& database, const TransactionOptions& options,
+                   const Begin& begin) {
   const InnerCalls inner;
   auto begun = begin();
   const Transaction* transaction = nullptr;
@@ -90,7 +94,7 @@ auto begin_checked(UsageCheck& check, const TransactionOptions& options, const B
   }
   if (transaction == nullptr || !inner.is_outermost()) return begun;
   TransactionUsage& usage = rpc::usage_of(DatabaseInternals::state(*transaction));
-  usage.sink = &check;
+  usage.sink = std::static_pointer_cast<UsageSink>(DatabaseInternals::lease(database));
   usage.may_write = !options.read_only;
   return begun;
 }
@@ -98,17 +102,47 @@ auto begin_checked(UsageCheck& check, const TransactionOptions& options, const B
 }  // namespace
 
 Database::Database(std::unique_ptr<Parts> parts)
-    : parts_(std::move(parts)), engine_(parts_->engine.get()) {
-  parts_->usage->attach(this);
+    : parts_(parts.release(),
+             [](Parts* own) {
+               // What ends here would end in the parent process.
+               if (own->engine == nullptr || !own->engine->is_inherited()) delete own;
+             }),
+      engine_(parts_->engine.get()) {
+  struct alignas(64) Lease {
+    std::shared_ptr<Parts> parts;
+  };
+  UsageSink* const sink = parts_->usage.get();
+  for (unsigned shard = 0; shard < ShardedCounter::kShards; ++shard)
+    leases_.emplace_back(std::make_shared<Lease>(Lease{parts_}), sink);
+}
+
+Database::Database(Parts& parts)
+    : parts_(std::shared_ptr<Parts>(), &parts), engine_(parts.engine.get()) {
+  parts.usage->attach(this);
 }
 
 Database::~Database() {
-  // What ends here would end in the parent process.
-  if (engine_ != nullptr && engine_->is_inherited()) static_cast<void>(parts_.release());
+  best_effort([this] { static_cast<void>(leave_to_leases()); });
+}
+
+std::optional<Status> Database::leave_to_leases() {
+  if (leases_.empty()) return std::nullopt;
+  leases_.clear();
+  // Unlike use_count() alone, lock() synchronizes with the thread that released the last lease.
+  if (std::weak_ptr(parts_).lock().use_count() == 2) return std::nullopt;
+  const bool holds_folder = engine_ != nullptr
+                                ? !engine_->is_inherited() && !engine_->read_only()
+                                : static_cast<bool>(parts_->delegate->direct_writer());
+  if (!holds_folder) return Status();
+  warn_of_usage(parts_->logger,
+                "a Database was closed before a range, feed, pinned value or open transaction; its "
+                "folder stays locked until they are gone");
+  return sync();
 }
 
 Status Database::close(std::unique_ptr<Database> database) {
   if (database == nullptr) return {};
+  if (std::optional<Status> synced = database->leave_to_leases()) return *std::move(synced);
   if (database->engine_ == nullptr) return database->parts_->delegate->close();
   if (database->engine_->is_inherited()) return {};
   // Transactions and index builds end before the engine does.
@@ -117,7 +151,7 @@ Status Database::close(std::unique_ptr<Database> database) {
   return engine->shut_down();
 }
 
-Result<std::unique_ptr<Database>> Database::open(std::string_view path, const Options& options) {
+Result<std::unique_ptr<Database>> Database::open(Text path, const Options& options) {
   auto opened = DatabaseInternals::open(path, options, false);
   const Status& status = opened.status();
   if (!is_locked_out(status)) return opened;
@@ -156,7 +190,7 @@ const std::string& Database::path() const {
 
 // --- One key ---------------------------------------------------------------------------------
 
-Status Database::set(std::string_view key, std::string_view value, const WriteOptions& options) {
+Status Database::set(Text key, Text value, const WriteOptions& options) {
   OutsideWrites::note(key);
   if (engine_ == nullptr) [[unlikely]] {
     if (const auto local = parts_->delegate->direct_writer())
@@ -210,14 +244,19 @@ Result<std::string> Database::get(std::string_view key, const ReadOptions& optio
   return value;
 }
 
-Result<PinnedValue> Database::get_pinned(std::string_view key, const ReadOptions& options) const {
+Result<PinnedValue> Database::get_pinned(Text key, const ReadOptions& options) const {
   if (engine_ == nullptr) [[unlikely]] {
     if (auto local = parts_->delegate->direct_reader(options.snapshot)) {
       Result<PinnedValue> value = local->get_pinned(key);
       if (!value.ok() || value->size() < kLargeValueBytes) return value;  // a copy
-      const auto pin = std::make_shared<std::pair<rpc::DirectGate::Use, PinnedValue>>(
-          std::move(local), *std::move(value));
-      return PinnedValue(pin->second.view(), pin);
+      struct Pin {
+        std::shared_ptr<void> lease;
+        rpc::DirectGate::Use use;
+        PinnedValue value;
+      };
+      const auto pin = std::make_shared<Pin>(
+          Pin{DatabaseInternals::lease(*this), std::move(local), *std::move(value)});
+      return PinnedValue(pin->value.view(), pin);
     }
   }
   if (engine_ == nullptr || reading_transaction(options.snapshot) != nullptr) {
@@ -229,10 +268,10 @@ Result<PinnedValue> Database::get_pinned(std::string_view key, const ReadOptions
   if (engine_->is_foreign(options.snapshot)) return engine_->refuse_snapshot();
   ASHLAR_TRY(check_key(key));
   engine_->gets().add(1);
-  return engine_->find_pinned(StoredKey(key), options.snapshot);
+  return engine_->find_pinned(StoredKey(key), options.snapshot, leases_.data());
 }
 
-Status Database::del(std::string_view key, const WriteOptions& options) {
+Status Database::del(Text key, const WriteOptions& options) {
   parts_->usage->check_prefix(key);
   OutsideWrites::note(key);
   if (engine_ == nullptr) [[unlikely]] {
@@ -255,7 +294,7 @@ Status Database::del(std::string_view key, const WriteOptions& options) {
       });
 }
 
-Result<bool> Database::exists(std::string_view key, const ReadOptions& options) const {
+Result<bool> Database::exists(Text key, const ReadOptions& options) const {
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->ask<bool>(
         {.method = Method::kExists, .key = key, .snapshot = options.snapshot});
@@ -298,67 +337,67 @@ Result<std::vector<std::optional<std::string>>> Database::get_many(
   return values;
 }
 
-EntryRange Database::range(std::string_view from, std::string_view to,
-                           const RangeOptions& options) const {
+EntryRange Database::range(Text from, Text to, const RangeOptions& options) const {
   if (options.reverse && !to.empty() && from > to) [[unlikely]] {
     parts_->usage->warn({Warning::Kind::kKeys,
                          "a reverse range is empty, since its start sorts after its end",
                          "give the lower bound first, also in reverse"});
   }
-  if (engine_ == nullptr) [[unlikely]] {
-    if (auto local = parts_->delegate->direct_scanner(options.snapshot)) {
-      return rpc::DirectCursor<EntryRange>::wrap(local->range(from, to, options), &local);
+  return open_checked(*this, [&] {
+    if (engine_ == nullptr) [[unlikely]] {
+      if (auto local = parts_->delegate->direct_scanner(options.snapshot)) {
+        return rpc::DirectCursor<EntryRange>::wrap(local->range(from, to, options), &local);
+      }
+      const rpc::Call call{.method = Method::kRange,
+                           .key = from,
+                           .value = to,
+                           .reverse = options.reverse,
+                           .limit = options.limit,
+                           .snapshot = options.snapshot};
+      return parts_->delegate->open<EntryRange>(call);
     }
-    const rpc::Call call{.method = Method::kRange,
-                         .key = from,
-                         .value = to,
-                         .reverse = options.reverse,
-                         .limit = options.limit,
-                         .snapshot = options.snapshot};
-    return reporting(parts_->delegate->open<EntryRange>(call), *parts_->usage);
-  }
-  if (auto* tx = reading_transaction(options.snapshot)) {
-    return tx->range(from, to, options.reverse, options.limit);
-  }
-  if (engine_->is_foreign(options.snapshot))
-    return reporting(EntryRange(engine_->refuse_snapshot()), *parts_->usage);
-  return EntryRange(engine_->new_cursor(bounds_of(from, to, options), options.snapshot));
+    if (auto* tx = reading_transaction(options.snapshot)) {
+      return tx->range(from, to, options.reverse, options.limit);
+    }
+    if (engine_->is_foreign(options.snapshot)) return EntryRange(engine_->refuse_snapshot());
+    return EntryRange(engine_->new_cursor(bounds_of(from, to, options), options.snapshot));
+  });
 }
 
-EntryRange Database::prefix(std::string_view prefix, const RangeOptions& options) const {
+EntryRange Database::prefix(Text prefix, const RangeOptions& options) const {
   parts_->usage->check_prefix(prefix);
   return range(prefix, end_of_prefix(prefix), options);
 }
 
-KeyRange Database::keys(std::string_view prefix, const RangeOptions& options) const {
+KeyRange Database::keys(Text prefix, const RangeOptions& options) const {
   parts_->usage->check_prefix(prefix);
-  if (engine_ == nullptr) [[unlikely]] {
-    if (auto local = parts_->delegate->direct_scanner(options.snapshot)) {
-      return rpc::DirectCursor<KeyRange>::wrap(local->keys(prefix, options), &local);
+  return open_checked(*this, [&] {
+    if (engine_ == nullptr) [[unlikely]] {
+      if (auto local = parts_->delegate->direct_scanner(options.snapshot)) {
+        return rpc::DirectCursor<KeyRange>::wrap(local->keys(prefix, options), &local);
+      }
+      const rpc::Call call{.method = Method::kKeys,
+                           .key = prefix,
+                           .reverse = options.reverse,
+                           .limit = options.limit,
+                           .snapshot = options.snapshot};
+      return parts_->delegate->open<KeyRange>(call);
     }
-    const rpc::Call call{.method = Method::kKeys,
-                         .key = prefix,
-                         .reverse = options.reverse,
-                         .limit = options.limit,
-                         .snapshot = options.snapshot};
-    return reporting(parts_->delegate->open<KeyRange>(call), *parts_->usage);
-  }
-  if (auto* tx = reading_transaction(options.snapshot)) {
-    return tx->keys(prefix, options.reverse, options.limit);
-  }
-  if (engine_->is_foreign(options.snapshot))
-    return reporting(KeyRange(engine_->refuse_snapshot()), *parts_->usage);
-  return KeyRange(
-      engine_->new_cursor(keys_of(prefix, end_of_prefix(prefix), options), options.snapshot));
+    if (auto* tx = reading_transaction(options.snapshot)) {
+      return tx->keys(prefix, options.reverse, options.limit);
+    }
+    if (engine_->is_foreign(options.snapshot)) return KeyRange(engine_->refuse_snapshot());
+    return KeyRange(
+        engine_->new_cursor(keys_of(prefix, end_of_prefix(prefix), options), options.snapshot));
+  });
 }
 
-Result<uint64_t> Database::count(std::string_view prefix, const ReadOptions& options) const {
+Result<uint64_t> Database::count(Text prefix, const ReadOptions& options) const {
   parts_->usage->check_prefix(prefix);
   return count_range(prefix, end_of_prefix(prefix), options);
 }
 
-Result<uint64_t> Database::count_range(std::string_view from, std::string_view to,
-                                       const ReadOptions& options) const {
+Result<uint64_t> Database::count_range(Text from, Text to, const ReadOptions& options) const {
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->ask<uint64_t>(
         {.method = Method::kCountRange, .key = from, .value = to, .snapshot = options.snapshot});
@@ -392,8 +431,7 @@ Status Database::write(const Batch& batch, const WriteOptions& options) {
   });
 }
 
-Status Database::del_range(std::string_view from, std::string_view to,
-                           const WriteOptions& options) {
+Status Database::del_range(Text from, Text to, const WriteOptions& options) {
   if (auto* tx = bound_for_write()) return tx->del_range(from, to);
   Batch batch;
   batch.del_range(from, to);
@@ -402,8 +440,7 @@ Status Database::del_range(std::string_view from, std::string_view to,
 
 // --- Read, decide, write ---------------------------------------------------------------------
 
-Result<int64_t> Database::increment(std::string_view key, int64_t delta,
-                                    const WriteOptions& options) {
+Result<int64_t> Database::increment(Text key, Integer delta, const WriteOptions& options) {
   OutsideWrites::note(key);
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->ask<int64_t>(
@@ -425,9 +462,7 @@ Result<int64_t> Database::increment(std::string_view key, int64_t delta,
       [&](Transaction& tx) { return tx.increment(key, delta, options.ttl); });
 }
 
-Result<bool> Database::compare_and_set(std::string_view key,
-                                       std::optional<std::string_view> expected,
-                                       std::optional<std::string_view> desired,
+Result<bool> Database::compare_and_set(Text key, OptionalText expected, OptionalText desired,
                                        const WriteOptions& options) {
   OutsideWrites::note(key);
   if (engine_ == nullptr) [[unlikely]] {
@@ -463,7 +498,7 @@ Result<bool> Database::compare_and_set(std::string_view key,
 
 // --- Time to live ----------------------------------------------------------------------------
 
-Result<std::optional<std::chrono::milliseconds>> Database::ttl(std::string_view key,
+Result<std::optional<std::chrono::milliseconds>> Database::ttl(Text key,
                                                                const ReadOptions& options) const {
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->ask<rpc::TimeLeft>(
@@ -477,7 +512,7 @@ Result<std::optional<std::chrono::milliseconds>> Database::ttl(std::string_view 
   return std::optional(std::chrono::milliseconds(*expiry - now));
 }
 
-Result<std::optional<uint64_t>> Database::expires_at_ms(std::string_view key,
+Result<std::optional<uint64_t>> Database::expires_at_ms(Text key,
                                                         const ReadOptions& options) const {
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->ask<rpc::Deadline>(
@@ -494,7 +529,7 @@ Result<std::optional<uint64_t>> Database::expires_at_ms(std::string_view key,
   return deadline == 0 ? std::optional<uint64_t>() : deadline;
 }
 
-Status Database::persist(std::string_view key, const WriteOptions& options) {
+Status Database::persist(Text key, const WriteOptions& options) {
   OutsideWrites::note(key);
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->perform({.method = Method::kPersist, .key = key, .write = options});
@@ -504,7 +539,7 @@ Status Database::persist(std::string_view key, const WriteOptions& options) {
                                               [&](Transaction& tx) { return tx.persist(key); });
 }
 
-Status Database::expire(std::string_view key, std::chrono::system_clock::time_point at,
+Status Database::expire(Text key, std::chrono::system_clock::time_point at,
                         const WriteOptions& options) {
   OutsideWrites::note(key);
   if (engine_ == nullptr) [[unlikely]] {
@@ -521,7 +556,7 @@ Status Database::expire(std::string_view key, std::chrono::system_clock::time_po
 // --- Transactions ----------------------------------------------------------------------------
 
 Transaction Database::begin(const TransactionOptions& options) {
-  return begin_checked(*parts_->usage, options, [&] {
+  return begin_checked(*this, options, [&] {
     return engine_ == nullptr
                ? parts_->delegate->begin(options, -1)
                : parts_->bypass_check.begin(*engine_, options, parts_->indexes.get());
@@ -535,7 +570,7 @@ std::chrono::microseconds Database::pause_after(int conflicts) {
 Transaction Database::begin_after(int conflicts, const TransactionOptions& options) {
   const std::chrono::milliseconds turn = turn_after(conflicts);
   if (engine_ == nullptr && !options.read_only)
-    return begin_checked(*parts_->usage, options,
+    return begin_checked(*this, options,
                          [&] { return parts_->delegate->begin(options, conflicts); });
   if (conflicts <= 0 || options.read_only) return begin(options);
   // A retry would conflict again with a commit that still waits for its sync.
@@ -552,7 +587,8 @@ Status Database::begin_transaction(const TransactionOptions& options) {
     return engine_ != nullptr ? Result<Transaction>(begin(options))
                               : parts_->delegate->try_begin(options, -1);
   };
-  ASHLAR_TRY_ASSIGN(Transaction begun, begin_checked(*parts_->usage, options, try_begin));
+  ASHLAR_TRY_ASSIGN(Transaction begun, begin_checked(*this, options, try_begin));
+  rpc::usage_of(DatabaseInternals::state(begun)).release_database();  // which owns it
   parts_->thread_transactions().bind(std::move(begun), options);
   return {};
 }
@@ -646,7 +682,7 @@ Status Database::wait_for_background() {
   return engine_->wait_for_background();
 }
 
-Status Database::checkpoint(std::string_view destination) const {
+Status Database::checkpoint(Text destination) const {
   if (engine_ == nullptr) {
     return parts_->delegate->perform({.method = Method::kCheckpoint, .key = destination});
   }

@@ -8,7 +8,7 @@
 
 namespace ashlar {
 
-Result<BackupInfo> Database::backup(std::string_view folder) const {
+Result<BackupInfo> Database::backup(Text folder) const {
   if (engine_ == nullptr) {
     return parts_->delegate->ask<BackupInfo>({.method = rpc::Method::kBackup, .key = folder});
   }

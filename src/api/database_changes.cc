@@ -3,7 +3,7 @@
 #include <atomic>
 #include <utility>
 
-#include "api/database_parts.h"
+#include "api/database_internals.h"
 #include "api/feed_state.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
@@ -91,7 +91,11 @@ Result<ChangeFeed> Database::changes(const ChangeOptions& options) const {
   if (options.snapshot != nullptr && !options.after.empty()) {
     return Status::invalid_argument("a change feed starts after a token or a snapshot, not both");
   }
-  if (engine_ == nullptr) return parts_->delegate->changes(options);
+  if (engine_ == nullptr) {
+    ASHLAR_TRY_ASSIGN(ChangeFeed feed, parts_->delegate->changes(options));
+    feed.state_->lease = DatabaseInternals::lease(*this);
+    return feed;
+  }
   ASHLAR_TRY(engine_->check_process());
   if (engine_->is_foreign(options.snapshot)) return engine_->refuse_snapshot();
   if (!engine_->read_only()) ASHLAR_TRY(engine_->require_history());
@@ -106,6 +110,7 @@ Result<ChangeFeed> Database::changes(const ChangeOptions& options) const {
   if (ranges.has_behind) scope.ranges.push_back(std::move(ranges.behind));
   auto state = std::make_unique<EngineFeed>(*engine_, after, std::move(scope));
   ASHLAR_TRY(state->begin());
+  state->lease = DatabaseInternals::lease(*this);
   return ChangeFeed(std::move(state));
 }
 

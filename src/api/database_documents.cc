@@ -112,13 +112,12 @@ Result<std::string> changed_text(std::string_view key, std::string_view value,
   return to_json(document, KeptSpelling::kAll);
 }
 
-Result<std::string> Database::get_path(std::string_view key, std::string_view path,
-                                       const ReadOptions& options) const {
+Result<std::string> Database::get_path(Text key, Text path, const ReadOptions& options) const {
   ASHLAR_TRY_ASSIGN(const PinnedValue value, get_pinned(key, options));
   return text_at(key, value.view(), path);
 }
 
-Status Database::update(std::string_view key, const Update& update, const WriteOptions& options) {
+Status Database::update(Text key, const Update& update, const WriteOptions& options) {
   const rpc::Call call{.method = Method::kUpdate, .key = key, .update = &update, .write = options};
   const InnerCalls inner;
   if (inner.is_outermost()) parts_->usage->check_call(call);
@@ -130,7 +129,7 @@ Status Database::update(std::string_view key, const Update& update, const WriteO
       options, "update", [&](Transaction& tx) { return tx.update(key, update, options.ttl); });
 }
 
-Result<std::string> Transaction::get_path(std::string_view key, std::string_view path) {
+Result<std::string> Transaction::get_path(Text key, Text path) {
   std::string value;
   ASHLAR_TRY(get(key, &value));
   return text_at(key, value, path);
@@ -149,6 +148,7 @@ Status Transaction::update(std::string_view key, const Update& update,
   if (UsageCheck* check = inner.is_outermost() ? DatabaseInternals::usage_check(*this) : nullptr)
     check->check_call(call);
   if (state_ == nullptr) return rpc::delegate_of(state_)->perform(call);
+  ASHLAR_TRY(state_->usable());
   ASHLAR_TRY_ASSIGN(const uint64_t new_expires_at_ms, state_->engine().expiry_of(ttl));
   ASHLAR_TRY_ASSIGN(const JsonUpdate changes, parse_changes(update));
   ASHLAR_TRY(check_key(key));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "api/database_parts.h"
+#include "base/sharded_counter.h"
 
 namespace ashlar {
 
@@ -44,9 +45,18 @@ struct DatabaseInternals {
     return database.bound_for_write();
   }
   static UsageCheck* usage_check(const Database& database) { return database.parts_->usage.get(); }
+  // Points to usage_check(), as a UsageSink, and keeps the parts alive after the Database is gone.
+  // Threads get different leases, so that they do not count references in one cache line.
+  static std::shared_ptr<void> lease(const Database& database) {
+    if (database.leases_.empty()) return nullptr;
+    return database.leases_[ShardedCounter::this_thread_shard()];
+  }
+  static std::shared_ptr<void> lease(const Transaction& transaction) {
+    return rpc::usage_of(transaction.state_).sink;
+  }
   // Null if the library has begun the transaction.
   static UsageCheck* usage_check(const Transaction& transaction) {
-    return dynamic_cast<UsageCheck*>(rpc::usage_of(transaction.state_).sink);
+    return dynamic_cast<UsageCheck*>(rpc::usage_of(transaction.state_).sink.get());
   }
   // Its state; also null if that is in another process.
   static TransactionState* bound_transaction(const Database& database) {

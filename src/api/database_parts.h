@@ -22,6 +22,9 @@ struct Database::Parts {
       : logger(options.logger), engine(std::move(opened)) {}
   Parts(std::unique_ptr<rpc::DatabaseDelegate> connected, Logger given)
       : logger(std::move(given)), bound(*real_env(), logger), delegate(std::move(connected)) {}
+  Parts(const Parts&) = delete;
+  Parts& operator=(const Parts&) = delete;
+  ~Parts() { usage->attach(nullptr); }
 
   WritePath write_path() { return WritePath(*engine, *indexes); }
   ThreadTransactions& thread_transactions() { return delegate ? delegate->bound() : bound; }
@@ -34,6 +37,8 @@ struct Database::Parts {
   ThreadTransactions bound{engine->env(), logger};
   // Only after connect(). The parts from `engine` on are then unused.
   std::unique_ptr<rpc::DatabaseDelegate> delegate;
+  // Lets `usage` read, for as long as a lease keeps the parts alive.
+  Database view{*this};
 };
 
 }  // namespace ashlar

@@ -13,6 +13,7 @@
 #include "query/query_calls.h"
 #include "query/update_text.h"
 #include "txn/range_cursor.h"
+#include "txn/range_handle.h"
 
 namespace ashlar {
 namespace {
@@ -137,10 +138,13 @@ Outcome run_on(const Database& database, const rpc::Call& call) {
   Engine& engine = DatabaseInternals::engine(database);
   if (engine.is_foreign(call.snapshot)) return Outcome(engine.refuse_snapshot());
   const IndexCatalogue& indexes = DatabaseInternals::indexes(database);
-  return run_at<Outcome>(call.snapshot == nullptr
-                             ? QueryMoment::now(engine, indexes)
-                             : QueryMoment::of(engine, indexes.shared_set(), *call.snapshot),
-                         call);
+  if (call.snapshot == nullptr) return run_at<Outcome>(QueryMoment::now(engine, indexes), call);
+  // A copy, because the range may outlive the caller's snapshot.
+  auto own = std::make_unique<const Snapshot>(call.snapshot->sequence(),
+                                              DatabaseInternals::pin(*call.snapshot));
+  QueryMoment moment = QueryMoment::of(engine, indexes.shared_set(), *own);
+  moment.snapshot = std::move(own);
+  return run_at<Outcome>(std::move(moment), call);
 }
 
 Changed change_on(const Transaction& transaction, const rpc::Call& call) {
@@ -168,12 +172,12 @@ Changed change_on(Database& database, const rpc::Call& call) {
 // --- What a program's own calls get besides ---
 
 // The tokens of its find() also continue a query whose filter has other values.
-class ShapedCursor final : public ReportingCursor<DocumentRange> {
+class ShapedCursor final : public RangeCursor<DocumentRange> {
  public:
-  ShapedCursor(DocumentRange range, UsageSink& sink, uint64_t shape)
-      : ReportingCursor(std::move(range), sink), shape_(shape) {}
+  ShapedCursor(DocumentRange range, uint64_t shape)
+      : RangeCursor(std::move(range)), shape_(shape) {}
   std::string resume_token() const override {
-    return with_shape(ReportingCursor::resume_token(), shape_);
+    return with_shape(RangeCursor::resume_token(), shape_);
   }
 
  private:
@@ -241,10 +245,13 @@ Outcome run_query(Target& target, rpc::Call call) {
           watch_loop(std::move(outcome), DatabaseInternals::state(target), end_of_prefix(call.key),
                      call.query->sort.empty() && call.query->limit == UINT64_MAX);
     }
-    return Outcome(std::make_unique<ShapedCursor>(
-        std::move(outcome), *check, shape_of_query(call.key, call.value, *call.query)));
-  } else if constexpr (kIsRange<Outcome>) {
-    return Outcome(std::make_unique<ReportingCursor<Outcome>>(std::move(outcome), *check));
+    if (outcome.status().ok()) {
+      outcome = Outcome(std::make_unique<ShapedCursor>(
+          std::move(outcome), shape_of_query(call.key, call.value, *call.query)));
+    }
+  }
+  if constexpr (kIsRange<Outcome>) {
+    return hand_out(std::move(outcome), DatabaseInternals::lease(target));
   } else {
     return outcome;
   }
@@ -305,111 +312,98 @@ Result<std::vector<ValueCount>> count_each(Target& target, std::string_view pref
 
 // --- Database -----------------------------------------------------------------------------------
 
-DocumentRange Database::find(std::string_view prefix, std::string_view filter,
-                             const QueryOptions& options) const {
+DocumentRange Database::find(Text prefix, Text filter, const QueryOptions& options) const {
   return run_query<DocumentRange>(*this, query_call(Method::kFind, prefix, filter, options));
 }
 
-Result<Document> Database::find_one(std::string_view prefix, std::string_view filter,
-                                    const QueryOptions& options) const {
+Result<Document> Database::find_one(Text prefix, Text filter, const QueryOptions& options) const {
   return find_first(*this, prefix, filter, options);
 }
 
-Result<uint64_t> Database::count_where(std::string_view prefix, std::string_view filter,
+Result<uint64_t> Database::count_where(Text prefix, Text filter,
                                        const QueryOptions& options) const {
   return run_query<Count>(*this, query_call(Method::kCountWhere, prefix, filter, options));
 }
 
-Result<std::vector<ValueCount>> Database::count_by(std::string_view prefix, std::string_view field,
-                                                   std::string_view filter,
+Result<std::vector<ValueCount>> Database::count_by(Text prefix, Text field, Text filter,
                                                    const QueryOptions& options) const {
   return count_each(*this, prefix, field, filter, options);
 }
 
-JsonRange Database::distinct(std::string_view prefix, std::string_view field,
-                             std::string_view filter, const QueryOptions& options) const {
+JsonRange Database::distinct(Text prefix, Text field, Text filter,
+                             const QueryOptions& options) const {
   return run_query<JsonRange>(*this, query_call(Method::kDistinct, prefix, filter, options, field));
 }
 
-JsonRange Database::group(std::string_view prefix, const Grouping& grouping,
-                          std::string_view filter, const QueryOptions& options) const {
+JsonRange Database::group(Text prefix, const Grouping& grouping, Text filter,
+                          const QueryOptions& options) const {
   return run_query<JsonRange>(*this,
                               query_call(Method::kGroup, prefix, filter, options, {}, &grouping));
 }
 
-Result<uint64_t> Database::update_where(std::string_view prefix, std::string_view filter,
-                                        std::string_view update, const QueryOptions& options) {
+Result<uint64_t> Database::update_where(Text prefix, Text filter, Text update,
+                                        const QueryOptions& options) {
   return change_where(*this, query_call(Method::kUpdateWhere, prefix, filter, options, update));
 }
 
-Result<Document> Database::update_one(std::string_view prefix, std::string_view filter,
-                                      std::string_view update, const QueryOptions& options) {
+Result<Document> Database::update_one(Text prefix, Text filter, Text update,
+                                      const QueryOptions& options) {
   return update_first(*this, prefix, filter, update, options);
 }
 
-Result<uint64_t> Database::delete_where(std::string_view prefix, std::string_view filter,
-                                        const QueryOptions& options) {
+Result<uint64_t> Database::delete_where(Text prefix, Text filter, const QueryOptions& options) {
   return change_where(*this, query_call(Method::kDeleteWhere, prefix, filter, options));
 }
 
-Result<Explanation> Database::explain(std::string_view prefix, std::string_view filter,
-                                      const QueryOptions& options) const {
+Result<Explanation> Database::explain(Text prefix, Text filter, const QueryOptions& options) const {
   return run_query<Result<Explanation>>(*this,
                                         query_call(Method::kExplain, prefix, filter, options));
 }
 
 // --- Transaction --------------------------------------------------------------------------------
 
-DocumentRange Transaction::find(std::string_view prefix, std::string_view filter,
-                                const QueryOptions& options) {
+DocumentRange Transaction::find(Text prefix, Text filter, const QueryOptions& options) {
   return run_query<DocumentRange>(*this, query_call(Method::kFind, prefix, filter, options));
 }
 
-Result<Document> Transaction::find_one(std::string_view prefix, std::string_view filter,
-                                       const QueryOptions& options) {
+Result<Document> Transaction::find_one(Text prefix, Text filter, const QueryOptions& options) {
   return find_first(*this, prefix, filter, options);
 }
 
-Result<uint64_t> Transaction::count_where(std::string_view prefix, std::string_view filter,
-                                          const QueryOptions& options) {
+Result<uint64_t> Transaction::count_where(Text prefix, Text filter, const QueryOptions& options) {
   return run_query<Count>(*this, query_call(Method::kCountWhere, prefix, filter, options));
 }
 
-Result<std::vector<ValueCount>> Transaction::count_by(std::string_view prefix,
-                                                      std::string_view field,
-                                                      std::string_view filter,
+Result<std::vector<ValueCount>> Transaction::count_by(Text prefix, Text field, Text filter,
                                                       const QueryOptions& options) {
   return count_each(*this, prefix, field, filter, options);
 }
 
-JsonRange Transaction::distinct(std::string_view prefix, std::string_view field,
-                                std::string_view filter, const QueryOptions& options) {
+JsonRange Transaction::distinct(Text prefix, Text field, Text filter, const QueryOptions& options) {
   return run_query<JsonRange>(*this, query_call(Method::kDistinct, prefix, filter, options, field));
 }
 
-JsonRange Transaction::group(std::string_view prefix, const Grouping& grouping,
-                             std::string_view filter, const QueryOptions& options) {
+JsonRange Transaction::group(Text prefix, const Grouping& grouping, Text filter,
+                             const QueryOptions& options) {
   return run_query<JsonRange>(*this,
                               query_call(Method::kGroup, prefix, filter, options, {}, &grouping));
 }
 
-Result<uint64_t> Transaction::update_where(std::string_view prefix, std::string_view filter,
-                                           std::string_view update, const QueryOptions& options) {
+Result<uint64_t> Transaction::update_where(Text prefix, Text filter, Text update,
+                                           const QueryOptions& options) {
   return change_where(*this, query_call(Method::kUpdateWhere, prefix, filter, options, update));
 }
 
-Result<Document> Transaction::update_one(std::string_view prefix, std::string_view filter,
-                                         std::string_view update, const QueryOptions& options) {
+Result<Document> Transaction::update_one(Text prefix, Text filter, Text update,
+                                         const QueryOptions& options) {
   return update_first(*this, prefix, filter, update, options);
 }
 
-Result<uint64_t> Transaction::delete_where(std::string_view prefix, std::string_view filter,
-                                           const QueryOptions& options) {
+Result<uint64_t> Transaction::delete_where(Text prefix, Text filter, const QueryOptions& options) {
   return change_where(*this, query_call(Method::kDeleteWhere, prefix, filter, options));
 }
 
-Result<Explanation> Transaction::explain(std::string_view prefix, std::string_view filter,
-                                         const QueryOptions& options) {
+Result<Explanation> Transaction::explain(Text prefix, Text filter, const QueryOptions& options) {
   return run_query<Result<Explanation>>(*this,
                                         query_call(Method::kExplain, prefix, filter, options));
 }

@@ -93,23 +93,19 @@ std::string duplicate_index(const Status& status) {
   return std::string(message.substr(0, end).substr(start + kStart.size()));
 }
 
-Result<std::string> Database::add(std::string_view prefix, std::string_view value,
-                                  const WriteOptions& options) {
+Result<std::string> Database::add(Text prefix, Text value, const WriteOptions& options) {
   return add_to(*this, prefix, value, options);
 }
 
-Result<bool> Database::insert(std::string_view key, std::string_view value,
-                              const WriteOptions& options) {
+Result<bool> Database::insert(Text key, Text value, const WriteOptions& options) {
   return inserted(compare_and_set(key, std::nullopt, value, options));
 }
 
-Result<std::string> Transaction::add(std::string_view prefix, std::string_view value,
-                                     std::chrono::milliseconds ttl) {
+Result<std::string> Transaction::add(Text prefix, Text value, std::chrono::milliseconds ttl) {
   return add_to(*this, prefix, value, ttl);
 }
 
-Result<bool> Transaction::insert(std::string_view key, std::string_view value,
-                                 std::chrono::milliseconds ttl) {
+Result<bool> Transaction::insert(Text key, Text value, std::chrono::milliseconds ttl) {
   return inserted(compare_and_set(key, std::nullopt, value, ttl));
 }
 

@@ -13,6 +13,8 @@ class ChangeFeed::State {
   virtual Result<std::optional<ChangeSet>> next(std::chrono::nanoseconds timeout) = 0;
   virtual std::string token() const = 0;
   virtual void interrupt() = 0;
+
+  std::shared_ptr<void> lease;  // see DatabaseInternals::lease()
 };
 
 }  // namespace ashlar

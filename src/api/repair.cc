@@ -41,8 +41,8 @@ Status finish(const std::string& folder, const RepairOptions& options, RepairRep
 
 }  // namespace
 
-Status repair(std::string_view path, std::string_view destination, const RepairOptions& options,
-              RepairReport* report) {
+Status repair(argument_internal::Text path, argument_internal::Text destination,
+              const RepairOptions& options, RepairReport* report) {
   ASHLAR_TRY(check_folder_path(destination, options.env).status());
   return repair_and_finish(
       path, destination, options,

@@ -59,6 +59,7 @@ std::optional<Snapshot> UsageCheck::leave_bound_transaction() const {
 }
 
 bool UsageCheck::is_stored(std::string_view key) {
+  const InnerCalls inner;
   const std::optional<Snapshot> outside = leave_bound_transaction();
   return database_->exists(key, {.snapshot = outside ? &*outside : nullptr}).value_or(true);
 }
@@ -87,6 +88,7 @@ Status UsageCheck::check_exclusions(const rpc::Call& call, const CountMatches& c
 }
 
 void UsageCheck::check_result(const rpc::Call& call, bool is_empty) {
+  if (database_ == nullptr) return;
   std::vector<Suspicion> suspicions = suspicions_of_names(call.key, *call.query);
   if (suspicions.empty() && (call.value.empty() || (!is_empty && !may_match_wrongly(call.value))))
     return;

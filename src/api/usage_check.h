@@ -16,7 +16,8 @@
 
 namespace ashlar {
 
-// Ownership: shared by the database and by its ranges that have failed, which only call warn().
+// Ownership: shared by the database, its ranges and its transactions. Failed ranges and ended
+//            transactions may keep it after the database has been detached.
 // Threads:   any.
 class UsageCheck final : public UsageSink {
  public:

@@ -266,8 +266,8 @@ Status BatchJob::Runner::complete(Database& database) {
   }
 }
 
-BatchJob::BatchJob(std::string_view prefix, std::string_view filter,
-                   std::optional<std::string_view> update, std::string_view name)
+BatchJob::BatchJob(argument_internal::Text prefix, argument_internal::Text filter,
+                   argument_internal::OptionalText update, std::string_view name)
     : runner_(std::make_unique<Runner>(prefix, filter, update, name)) {}
 
 BatchJob::~BatchJob() = default;
@@ -284,15 +284,17 @@ BatchJobInfo BatchJob::info() const {
   return runner_->info();
 }
 
-Result<uint64_t> update_where_in_batches(Database& database, std::string_view prefix,
-                                         std::string_view filter, std::string_view update,
+Result<uint64_t> update_where_in_batches(Database& database, argument_internal::Text prefix,
+                                         argument_internal::Text filter,
+                                         argument_internal::Text update,
                                          const BatchJobOptions& options) {
   BatchJob job(prefix, filter, update, options.job);
   return bulk::run_job(database, job, options);
 }
 
-Result<uint64_t> delete_where_in_batches(Database& database, std::string_view prefix,
-                                         std::string_view filter, const BatchJobOptions& options) {
+Result<uint64_t> delete_where_in_batches(Database& database, argument_internal::Text prefix,
+                                         argument_internal::Text filter,
+                                         const BatchJobOptions& options) {
   BatchJob job(prefix, filter, std::nullopt, options.job);
   return bulk::run_job(database, job, options);
 }

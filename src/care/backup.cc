@@ -341,7 +341,7 @@ Status check_backup(Env& env, const std::string& folder, uint64_t number, uint64
   return {};
 }
 
-Result<std::vector<BackupInfo>> list_backups(std::string_view folder, Env* env,
+Result<std::vector<BackupInfo>> list_backups(argument_internal::Text folder, Env* env,
                                              std::vector<BackupInfo>* readable) {
   Env& world = env_or_real(env);
   const std::string path(folder);
@@ -359,7 +359,7 @@ Result<std::vector<BackupInfo>> list_backups(std::string_view folder, Env* env,
 }
 
 Result<std::vector<std::string>> verify_backups(
-    std::string_view folder, Env* env,
+    argument_internal::Text folder, Env* env,
     const std::function<bool(uint64_t done, uint64_t total)>& progress) {
   Env& world = env_or_real(env);
   const std::string path(folder);

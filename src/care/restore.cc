@@ -290,7 +290,8 @@ Result<RestoreReport> restore_chosen(Env& env, const std::string& from,
 
 }  // namespace
 
-Result<RestoreReport> restore_backup(std::string_view folder, std::string_view destination,
+Result<RestoreReport> restore_backup(argument_internal::Text folder,
+                                     argument_internal::Text destination,
                                      const RestoreOptions& options) {
   return restore_backup_with_logger(
       folder, destination, options, [](LogLevel, std::string_view message) {
@@ -298,8 +299,8 @@ Result<RestoreReport> restore_backup(std::string_view folder, std::string_view d
       });
 }
 
-Result<RestoreReport> restore_backup_with_logger(std::string_view folder,
-                                                 std::string_view destination,
+Result<RestoreReport> restore_backup_with_logger(argument_internal::Text folder,
+                                                 argument_internal::Text destination,
                                                  const RestoreOptions& options,
                                                  const Logger& logger) {
   return restore_backup_with_progress(folder, destination, options, logger,

@@ -40,8 +40,7 @@ Status check_connect_options(const ConnectOptions& options) {
 
 }  // namespace
 
-Result<std::unique_ptr<Database>> Database::connect(std::string_view target,
-                                                    const ConnectOptions& options) {
+Result<std::unique_ptr<Database>> Database::connect(Text target, const ConnectOptions& options) {
   if (target.empty() || target.find('\0') != std::string_view::npos) {
     return Status::invalid_argument("the target must be a folder or a URL");
   }
@@ -59,7 +58,8 @@ Result<std::unique_ptr<Database>> Database::connect(std::string_view target,
   return sharing::connect_to_folder(target, std::move(limited), options.database.read_only);
 }
 
-Result<rpc::Values> get_each(const Database& database, const std::vector<std::string_view>& keys) {
+Result<rpc::Values> get_each(const Database& database, const argument_internal::Keys& given) {
+  const std::vector<std::string_view>& keys = given.views();
   rpc::Delegate* const delegate = DatabaseInternals::delegate(database);
   if (delegate == nullptr) return database.get_many(keys);
   return delegate->ask<rpc::Values>({.method = rpc::Method::kGetMany, .number = 1, .keys = &keys});

@@ -73,6 +73,7 @@ class ConnectedDatabase final : public rpc::DatabaseDelegate {
   const std::string path_;
   const Logger logger_;
   const bool is_read_only_;
+  const std::shared_ptr<const void> identity_ = std::make_shared<char>();
   std::atomic<Process*> process_;  // owned; null after close()
 };
 
@@ -106,7 +107,7 @@ Result<rpc::Delegate*> ConnectedDatabase::receiver_of(const Call& call) {
     return Status::read_only(path_ + " was opened read-only");
   if (call.snapshot == nullptr) return own.endpoint.get();
   const remote::RemoteSnapshot* const part = remote::remote_part(*call.snapshot);
-  if (part != nullptr && part->database == this) {
+  if (part != nullptr && part->database == identity_) {
     ASHLAR_TRY(part->counterpart.check_process());
     return (*part->counterpart).get();
   }
@@ -144,7 +145,7 @@ Snapshot ConnectedDatabase::snapshot() {
   Result<Snapshot> taken = process().endpoint->snapshot();
   if (!taken.ok())
     taken = remote::make_snapshot(remote::failed_counterpart(taken.status()), UINT64_MAX);
-  if (remote::RemoteSnapshot* const part = remote::remote_part(*taken)) part->database = this;
+  if (remote::RemoteSnapshot* const part = remote::remote_part(*taken)) part->database = identity_;
   return *std::move(taken);
 }
 

@@ -84,8 +84,9 @@ class Engine {
                    const VisitValue& visit, uint64_t now_ms = 0) const {
     return reader_.find_many(keys, snapshot, visit, now_ms);
   }
-  Result<PinnedValue> find_pinned(std::string_view key, const Snapshot* snapshot) const {
-    return reader_.find_pinned(key, snapshot);
+  Result<PinnedValue> find_pinned(std::string_view key, const Snapshot* snapshot,
+                                  const std::shared_ptr<void>* owner = nullptr) const {
+    return reader_.find_pinned(key, snapshot, owner);
   }
   void prefetch(std::span<const std::string_view> stored_keys) const {
     reader_.prefetch(stored_keys);

@@ -67,7 +67,7 @@ Result<std::string> check_name(std::string_view path, Env& env) {
 }  // namespace
 }  // namespace folder_path
 
-Result<std::string> check_folder_path(std::string_view path, Env* env) {
+Result<std::string> check_folder_path(argument_internal::Text path, Env* env) {
   Env& files = env != nullptr ? *env : *real_env();
   Result<std::string> warning = folder_path::check_name(path, files);
   if (warning.ok() && warning->empty()) return warning;

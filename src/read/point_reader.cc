@@ -115,7 +115,8 @@ Status PointReader::bring(const ReadView& view, std::string_view key, SequenceNu
   return bring_unexpired(view, key, visible, entry, found->wants_value, found);
 }
 
-Result<PinnedValue> PointReader::find_pinned(std::string_view key, const Snapshot* snapshot) const {
+Result<PinnedValue> PointReader::find_pinned(std::string_view key, const Snapshot* snapshot,
+                                             const std::shared_ptr<void>* owner) const {
   const EpochGuard guard;
   const ReadPoint point = views_.read_point(snapshot);
   FoundEntry found;
@@ -131,11 +132,13 @@ Result<PinnedValue> PointReader::find_pinned(std::string_view key, const Snapsho
   // Keeps memtables and images in memory. A value this long that `found` holds is on the heap or in
   // a page, and stays there when that is moved.
   struct Pin {
+    std::shared_ptr<void> owner;
     std::shared_ptr<const ReadView> view;
     FoundEntry found;
   };
   return PinnedValue(value,
-                     std::make_shared<Pin>(Pin{point.view->shared_from_this(), std::move(found)}));
+                     std::make_shared<Pin>(Pin{owner != nullptr ? *owner : nullptr,
+                                               point.view->shared_from_this(), std::move(found)}));
 }
 
 }  // namespace ashlar

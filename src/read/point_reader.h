@@ -54,7 +54,9 @@ class PointReader {
   // EpochGuards, as there may be much to read. Ends with the first error.
   Status find_many(std::span<const std::string_view> keys, const Snapshot* snapshot,
                    const VisitValue& visit, uint64_t now_ms) const;
-  Result<PinnedValue> find_pinned(std::string_view key, const Snapshot* snapshot) const;
+  // A value that stays in the engine's memory also holds `*owner`, unless that is null.
+  Result<PinnedValue> find_pinned(std::string_view key, const Snapshot* snapshot,
+                                  const std::shared_ptr<void>* owner) const;
   // Prefetches into the CPU caches what point reads of these keys will touch in memtables and
   // resident SSTables. Reads no file.
   void prefetch(std::span<const std::string_view> keys) const;

@@ -36,7 +36,8 @@ struct RemoteSnapshot {
   explicit RemoteSnapshot(Counterpart reader) : counterpart(std::move(reader)) {}
 
   ProcessOwned<Counterpart> counterpart;
-  const void* database = nullptr;  // identifies the one that took the snapshot
+  // Identifies the database that took the snapshot, even after that has been closed.
+  std::shared_ptr<const void> database;
 };
 
 Snapshot make_snapshot(Counterpart counterpart, uint64_t sequence);

@@ -57,19 +57,19 @@ std::chrono::milliseconds Batch::time_left(uint64_t expires_at_ms) {
   return std::max(end - now, std::chrono::milliseconds(1));
 }
 
-void Batch::set(std::string_view key, std::string_view value, std::chrono::milliseconds ttl) {
+void Batch::set(Text key, Text value, std::chrono::milliseconds ttl) {
   append(tag_of(Operation::kSet), key, value, static_cast<uint64_t>(ttl.count()));
 }
 
-void Batch::set_until(std::string_view key, std::string_view value, uint64_t expires_at_ms) {
+void Batch::set_until(Text key, Text value, uint64_t expires_at_ms) {
   append(kSetUntilTag, key, value, expires_at_ms);
 }
 
-void Batch::del(std::string_view key) {
+void Batch::del(Text key) {
   append(tag_of(Operation::kDelete), key, {}, 0);
 }
 
-void Batch::del_range(std::string_view from, std::string_view to) {
+void Batch::del_range(Text from, Text to) {
   append(tag_of(Operation::kDeleteRange), from, to, 0);
 }
 

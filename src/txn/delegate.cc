@@ -12,6 +12,17 @@ struct DelegateOwner {
   std::shared_ptr<TransactionDelegate> delegate;
 };
 
+// Stands in for the state of a Transaction that was moved from.
+class MovedTransaction final : public TransactionDelegate {
+ public:
+  Result<Answer> run(const Call& /*call*/) override { return refusal(); }
+  Scan scan(const Call& /*call*/) override { return refusal(); }
+  bool is_open() const override { return false; }
+
+ private:
+  static Status refusal() { return Status::invalid_argument("the transaction was moved from"); }
+};
+
 }  // namespace
 
 Result<Answer> answer_of(Status status) {
@@ -34,7 +45,10 @@ Transaction delegating_transaction(std::shared_ptr<TransactionDelegate> delegate
 
 TransactionDelegate* delegate_of(const std::shared_ptr<TransactionState>& state) {
   const auto* const owner = std::get_deleter<DelegateOwner>(state);
-  return owner != nullptr ? owner->delegate.get() : nullptr;
+  if (owner != nullptr) return owner->delegate.get();
+  if (state != nullptr) return nullptr;
+  static auto* const kMoved = new MovedTransaction;  // static destructors may need it
+  return kMoved;
 }
 
 TransactionUsage& usage_of(const std::shared_ptr<TransactionState>& state) {

@@ -9,7 +9,6 @@
 
 #include "ashlar/call_scope.h"
 #include "ashlar/query.h"
-#include "base/best_effort.h"
 #include "txn/delegate.h"
 #include "txn/usage.h"
 
@@ -59,51 +58,12 @@ class RangeCursor : public DocumentCursor {
   Range range_;
 };
 
-// Warns if the range has ended in an error that its reader never asked for.
-template <typename Range>
-class ReportingCursor : public RangeCursor<Range> {
-  using Base = RangeCursor<Range>;
-
- public:
-  ReportingCursor(Range range, UsageSink& sink) : Base(std::move(range)), sink_(sink) {
-    note_end();
-  }
-  ReportingCursor(const ReportingCursor&) = delete;
-  ReportingCursor& operator=(const ReportingCursor&) = delete;
-  ~ReportingCursor() override {
-    if (unread_ == nullptr) return;
-    best_effort([this] {
-      unread_->warn(
-          {Warning::Kind::kArgument,
-           "a range ended in an error that was not read (" + Base::status().to_string() + ")",
-           "check status() after the loop"});
-    });
-  }
-
-  void next() override {
-    Base::next();
-    note_end();
-  }
-  const Status& status() const override {
-    unread_ = nullptr;
-    return Base::status();
-  }
-
- private:
-  void note_end() {
-    if (!this->valid_ && !Base::status().ok()) unread_ = sink_.shared_from_this();
-  }
-
-  UsageSink& sink_;
-  mutable std::shared_ptr<UsageSink> unread_;  // a range that has failed may outlive its database
-};
-
 // Tells its transaction where it is, for TransactionUsage::note_set().
 template <typename Range>
-class LoopCursor final : public ReportingCursor<Range> {
+class LoopCursor final : public RangeCursor<Range> {
  public:
   LoopCursor(Range range, std::shared_ptr<TransactionState> state, std::string_view end)
-      : ReportingCursor<Range>(std::move(range), *rpc::usage_of(state).sink),
+      : RangeCursor<Range>(std::move(range)),
         state_(std::move(state)),
         loop_{&this->entry().key, std::string(end)} {
     rpc::usage_of(state_).loops.push_back(&loop_);
@@ -119,11 +79,8 @@ template <typename Range>
 Range watch_loop(Range range, const std::shared_ptr<TransactionState>& state, std::string_view end,
                  bool may_not_end) {
   const TransactionUsage& usage = rpc::usage_of(state);
-  if (usage.sink == nullptr) return range;
-  if (usage.may_write && may_not_end)
-    return Range(std::make_unique<LoopCursor<Range>>(std::move(range), state, end));
-  if (state != nullptr && range.status().ok()) return range;
-  return Range(std::make_unique<ReportingCursor<Range>>(std::move(range), *usage.sink));
+  if (usage.sink == nullptr || !usage.may_write || !may_not_end) return range;
+  return Range(std::make_unique<LoopCursor<Range>>(std::move(range), state, end));
 }
 
 }  // namespace ashlar

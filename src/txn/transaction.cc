@@ -10,6 +10,7 @@
 #include "txn/batch_replay.h"
 #include "txn/delegate.h"
 #include "txn/range_cursor.h"
+#include "txn/range_handle.h"
 #include "txn/transaction_state.h"
 
 namespace ashlar {
@@ -69,8 +70,14 @@ std::unique_ptr<Cursor> open_range(const std::shared_ptr<TransactionState>& stat
 
 void check_prefix(const std::shared_ptr<TransactionState>& state, std::string_view prefix) {
   std::optional<Warning> warning = check_wildcard(prefix);
-  UsageSink* const sink = warning ? rpc::usage_of(state).sink : nullptr;
+  UsageSink* const sink = warning ? rpc::usage_of(state).sink.get() : nullptr;
   if (sink != nullptr) sink->warn(*std::move(warning));
+}
+
+template <typename Range>
+Range hand_out_loop(Range range, const std::shared_ptr<TransactionState>& state,
+                    std::string_view end, bool may_not_end) {
+  return hand_out(watch_loop(std::move(range), state, end, may_not_end), rpc::usage_of(state).sink);
 }
 
 }  // namespace
@@ -89,8 +96,7 @@ Transaction::~Transaction() {
   if (state_ != nullptr || state_.use_count() != 0) rollback();
 }
 
-Status Transaction::set(std::string_view key, std::string_view value,
-                        std::chrono::milliseconds ttl) {
+Status Transaction::set(Text key, Text value, std::chrono::milliseconds ttl) {
   rpc::usage_of(state_).note_write(key, true);
   if (state_ == nullptr) {
     return rpc::delegate_of(state_)->perform(
@@ -114,7 +120,7 @@ Result<std::string> Transaction::get(std::string_view key) {
   return value;
 }
 
-Status Transaction::del(std::string_view key) {
+Status Transaction::del(Text key) {
   check_prefix(state_, key);
   rpc::usage_of(state_).note_write(key);
   if (state_ == nullptr) {
@@ -141,7 +147,7 @@ Result<std::vector<std::optional<std::string>>> Transaction::get_many(
   return values;
 }
 
-Result<bool> Transaction::exists(std::string_view key) {
+Result<bool> Transaction::exists(Text key) {
   if (state_ == nullptr) {
     return rpc::delegate_of(state_)->ask<bool>({.method = Method::kExists, .key = key});
   }
@@ -163,12 +169,13 @@ Status Transaction::write(const Batch& batch, std::chrono::milliseconds ttl) {
     return rpc::delegate_of(state_)->perform(
         {.method = Method::kWrite, .batch = &batch, .write = {.ttl = ttl}});
   }
+  if (!state_->is_open()) return state_->usable();
   BatchReceiver receiver{*this, *state_};
   return state_->all_or_nothing(
       [&] { return replay_batch(batch, ttl, state_->engine(), &receiver); });
 }
 
-Status Transaction::del_range(std::string_view from, std::string_view to) {
+Status Transaction::del_range(Text from, Text to) {
   if (state_ == nullptr) [[unlikely]] {
     Batch batch;
     batch.del_range(from, to);
@@ -183,39 +190,38 @@ Status Transaction::del_range(std::string_view from, std::string_view to) {
   });
 }
 
-EntryRange Transaction::range(std::string_view from, std::string_view to, bool reverse,
-                              uint64_t limit) {
+EntryRange Transaction::range(Text from, Text to, Flag reverse, uint64_t limit) {
   const rpc::Call call{
       .method = Method::kRange, .key = from, .value = to, .reverse = reverse, .limit = limit};
-  return watch_loop(state_ == nullptr
-                        ? rpc::delegate_of(state_)->open<EntryRange>(call)
+  return hand_out_loop(
+      state_ == nullptr ? rpc::delegate_of(state_)->open<EntryRange>(call)
                         : EntryRange(open_range(
                               state_, {std::string(from), std::string(to), reverse, limit, true})),
-                    state_, to, !reverse && limit == UINT64_MAX);
+      state_, to, !reverse && limit == UINT64_MAX);
 }
 
-EntryRange Transaction::prefix(std::string_view prefix, bool reverse, uint64_t limit) {
+EntryRange Transaction::prefix(Text prefix, Flag reverse, uint64_t limit) {
   check_prefix(state_, prefix);
   return range(prefix, end_of_prefix(prefix), reverse, limit);
 }
 
-KeyRange Transaction::keys(std::string_view prefix, bool reverse, uint64_t limit) {
+KeyRange Transaction::keys(Text prefix, Flag reverse, uint64_t limit) {
   check_prefix(state_, prefix);
   const rpc::Call call{.method = Method::kKeys, .key = prefix, .reverse = reverse, .limit = limit};
   const std::string end = end_of_prefix(prefix);
-  return watch_loop(
+  return hand_out_loop(
       state_ == nullptr
           ? rpc::delegate_of(state_)->open<KeyRange>(call)
           : KeyRange(open_range(state_, {std::string(prefix), end, reverse, limit, true, true})),
       state_, end, !reverse && limit == UINT64_MAX);
 }
 
-Result<uint64_t> Transaction::count(std::string_view prefix) {
+Result<uint64_t> Transaction::count(Text prefix) {
   check_prefix(state_, prefix);
   return count_range(prefix, end_of_prefix(prefix));
 }
 
-Result<uint64_t> Transaction::count_range(std::string_view from, std::string_view to) {
+Result<uint64_t> Transaction::count_range(Text from, Text to) {
   if (state_ == nullptr) {
     return rpc::delegate_of(state_)->ask<uint64_t>(
         {.method = Method::kCountRange, .key = from, .value = to});
@@ -225,14 +231,14 @@ Result<uint64_t> Transaction::count_range(std::string_view from, std::string_vie
   return count_rows(*cursor);
 }
 
-Result<int64_t> Transaction::increment(std::string_view key, int64_t delta,
-                                       std::chrono::milliseconds ttl) {
+Result<int64_t> Transaction::increment(Text key, Integer delta, std::chrono::milliseconds ttl) {
   rpc::usage_of(state_).note_write(key);
   if (state_ == nullptr) {
     return rpc::delegate_of(state_)->ask<int64_t>(
         {.method = Method::kIncrement, .key = key, .number = delta, .write = {.ttl = ttl}});
   }
   ASHLAR_TRY(check_key(key));
+  ASHLAR_TRY(state_->usable());
   ASHLAR_TRY_ASSIGN(const uint64_t new_expires_at_ms, state_->engine().expiry_of(ttl));
   const StoredKey stored(key);
   std::string value;
@@ -247,9 +253,7 @@ Result<int64_t> Transaction::increment(std::string_view key, int64_t delta,
   return sum;
 }
 
-Result<bool> Transaction::compare_and_set(std::string_view key,
-                                          std::optional<std::string_view> expected,
-                                          std::optional<std::string_view> desired,
+Result<bool> Transaction::compare_and_set(Text key, OptionalText expected, OptionalText desired,
                                           std::chrono::milliseconds ttl) {
   if (state_ == nullptr) {
     rpc::usage_of(state_).note_write(key, desired.has_value());
@@ -267,7 +271,7 @@ Result<bool> Transaction::compare_and_set(std::string_view key,
   return true;
 }
 
-Result<std::optional<std::chrono::milliseconds>> Transaction::ttl(std::string_view key) {
+Result<std::optional<std::chrono::milliseconds>> Transaction::ttl(Text key) {
   if (state_ == nullptr) {
     return rpc::delegate_of(state_)->ask<rpc::TimeLeft>({.method = Method::kTtl, .key = key});
   }
@@ -276,7 +280,7 @@ Result<std::optional<std::chrono::milliseconds>> Transaction::ttl(std::string_vi
   return std::optional(std::chrono::milliseconds(*deadline - state_->now_ms()));
 }
 
-Result<std::optional<uint64_t>> Transaction::expires_at_ms(std::string_view key) {
+Result<std::optional<uint64_t>> Transaction::expires_at_ms(Text key) {
   if (state_ == nullptr) {
     return rpc::delegate_of(state_)->ask<rpc::Deadline>({.method = Method::kExpiresAt, .key = key});
   }
@@ -287,7 +291,7 @@ Result<std::optional<uint64_t>> Transaction::expires_at_ms(std::string_view key)
   return deadline == 0 ? std::optional<uint64_t>() : deadline;
 }
 
-Status Transaction::persist(std::string_view key) {
+Status Transaction::persist(Text key) {
   rpc::usage_of(state_).note_write(key);
   if (state_ == nullptr) {
     return rpc::delegate_of(state_)->perform({.method = Method::kPersist, .key = key});
@@ -300,7 +304,7 @@ Status Transaction::persist(std::string_view key) {
   return state_->set_until(stored, value, with_deadline(expiry, 0));
 }
 
-Status Transaction::expire(std::string_view key, std::chrono::system_clock::time_point at) {
+Status Transaction::expire(Text key, std::chrono::system_clock::time_point at) {
   rpc::usage_of(state_).note_write(key);
   if (state_ == nullptr) {
     return rpc::delegate_of(state_)->perform(
@@ -330,19 +334,22 @@ Status Transaction::rollback_to(std::string_view name) {
   return state_->rollback_to(name);
 }
 Status Transaction::commit() {
-  if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->perform({.method = Method::kCommit});
-  }
-  return state_->commit();
+  Status done = state_ != nullptr ? state_->commit()
+                                  : rpc::delegate_of(state_)->perform({.method = Method::kCommit});
+  if (!is_open()) rpc::usage_of(state_).release_database();
+  return done;
 }
 void Transaction::rollback() {
-  if (state_ != nullptr) return state_->rollback();
-  (void)rpc::delegate_of(state_)->perform({.method = Method::kRollback});
+  if (state_ != nullptr) {
+    state_->rollback();
+  } else {
+    (void)rpc::delegate_of(state_)->perform({.method = Method::kRollback});
+  }
+  rpc::usage_of(state_).release_database();
 }
 bool Transaction::is_open() const {
   if (state_ != nullptr) return state_->is_open();
-  const rpc::TransactionDelegate* const delegate = rpc::delegate_of(state_);
-  return delegate != nullptr && delegate->is_open();
+  return rpc::delegate_of(state_)->is_open();
 }
 
 }  // namespace ashlar

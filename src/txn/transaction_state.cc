@@ -13,6 +13,7 @@
 #include "base/try.h"
 #include "db/begun_commit.h"
 #include "env/read_ahead.h"
+#include "txn/failed_cursor.h"
 #include "txn/read_probes.h"
 #include "txn/transaction_cursor.h"
 #include "txn/user_key_cursor.h"
@@ -20,17 +21,6 @@
 
 namespace ashlar {
 namespace {
-
-// A cursor that could not be opened.
-class FailedCursor : public Cursor {
- public:
-  explicit FailedCursor(Status status) : status_(std::move(status)) {}
-  void next() override {}
-  const Status& status() const override { return status_; }
-
- private:
-  const Status status_;
-};
 
 // What a reader of plain values gets for a head that its transaction has written.
 [[gnu::cold]] Status read_written_head(TransactionState& transaction, const WriteSet::Write& head,
@@ -103,7 +93,7 @@ Status TransactionState::usable() const {
 }
 
 Status TransactionState::writable() const {
-  if (engine_.is_inherited()) [[unlikely]]
+  if (is_open() && engine_.is_inherited()) [[unlikely]]
     return engine_.check_process();
   ASHLAR_TRY(usable());
   if (options_.read_only) return Status::invalid_argument("the transaction is read-only");
@@ -116,7 +106,7 @@ bool TransactionState::records_reads() const {
 
 Status TransactionState::set(std::string_view key, std::string_view value,
                              std::chrono::milliseconds ttl) {
-  if (ttl.count() == 0) return set_until(key, value, 0);
+  if (ttl.count() == 0 || !is_open()) return set_until(key, value, 0);
   ASHLAR_TRY_ASSIGN(const uint64_t expires_at_ms, engine_.expiry_of(ttl));
   return set_until(key, value, expires_at_ms);
 }

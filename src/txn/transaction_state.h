@@ -34,7 +34,7 @@ namespace ashlar {
 //         has read and that has expired since. A serializable one also follows [TXN-6].
 //
 // Ownership: the Transaction's, and shared by its cursors, which may outlive that. The engine must
-//            outlive it.
+//            outlive the cursors and the transaction's end. Later calls do not touch it.
 // Threads:   one at a time.
 class TransactionState : public CommitGate, public std::enable_shared_from_this<TransactionState> {
  public:

@@ -50,7 +50,14 @@ struct TransactionUsage {
   // Warns of a loop that is at a key which it has added, and adds another one ahead of itself.
   void note_set(std::string_view key);
 
-  UsageSink* sink = nullptr;  // null if the library has begun the transaction
+  // Lets the database close before the transaction is destroyed.
+  void release_database() {
+    if (sink != nullptr) sink = sink->shared_from_this();
+  }
+
+  // Null if the library has begun the transaction. Until release_database(), it keeps the database
+  // open.
+  std::shared_ptr<UsageSink> sink;
   bool may_write = false;
   std::vector<OpenLoop*> loops;
 };

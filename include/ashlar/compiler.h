@@ -1,0 +1,15 @@
+// What the public headers require of the compiler, and the switch for their warnings.
+#pragma once
+
+// After #error the compiler would go on to report every use of C++20. A missing file stops it.
+#if __cplusplus < 202002L
+#include "Ashlar needs C++20: compile with -std=c++20"
+#endif
+
+// Marks a call that compiles, but rarely means what it says. Define ASHLAR_NO_USAGE_WARNINGS to
+// turn all of these warnings off.
+#ifdef ASHLAR_NO_USAGE_WARNINGS
+#define ASHLAR_USAGE_WARNING(advice)
+#else
+#define ASHLAR_USAGE_WARNING(advice) [[deprecated(advice)]]
+#endif
