@@ -432,6 +432,14 @@ export declare function open<K = string, V = string>(
 /** 24 hexadecimal digits that sort by the time of the call. */
 export declare function newId(): string;
 
+export type KeyPart = string | number | bigint | Date;
+
+/** Joins the parts with ":". Integers and times sort by value, and no string can forge a ":". */
+export declare function makeKey(first: KeyPart, ...rest: KeyPart[]): string;
+
+/** The parts of a key from makeKey(). An integer is a bigint only if a number cannot hold it. */
+export declare function splitKey(key: string): KeyPart[];
+
 /** The words of a text, in lower case and without accents. */
 export declare function words(text: string): string[];
 

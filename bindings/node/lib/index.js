@@ -2,5 +2,6 @@
 "use strict";
 
 const { AshlarLevel, connect, newId, open, restoreBackup, words } = require("./database");
+const { makeKey, splitKey } = require("./key_parts");
 
-module.exports = { AshlarLevel, connect, newId, open, restoreBackup, words };
+module.exports = { AshlarLevel, connect, makeKey, newId, open, restoreBackup, splitKey, words };

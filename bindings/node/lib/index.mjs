@@ -1,5 +1,7 @@
 // The package's ES module entry point. It shares its classes with the CommonJS one.
 import ashlar from "./index.js";
 
-export const { AshlarLevel, connect, newId, open, restoreBackup, words } = ashlar;
+export const {
+  AshlarLevel, connect, makeKey, newId, open, restoreBackup, splitKey, words,
+} = ashlar;
 export default ashlar;

@@ -140,6 +140,8 @@ export function updateWhere(reader: Handle, update: string): Promise<number>;
 export function updateOne(reader: Handle, update: string):
   Promise<{ key: Buffer; value: Buffer } | undefined>;
 export function countBy(reader: Handle, field: string): Promise<string>;
+export function joinKey(parts: string[]): string;
+export function parseKey(key: string): string[];
 export function newId(): string;
 export function words(text: string): string[];
 export function deleteWhere(reader: Handle): Promise<number>;

@@ -81,6 +81,7 @@ struct Export {
 std::span<const Export> database_exports();
 std::span<const Export> feed_exports();
 std::span<const Export> key_exports();
+std::span<const Export> key_part_exports();
 std::span<const Export> query_exports();
 
 inline Reply boolean_reply(bool value) {

@@ -25,6 +25,7 @@ from ._errors import (
     DuplicateError, Error, ForkError, InvalidArgumentError, NoSpaceError, NotFoundError,
     OutOfMemoryError, ReadOnlyError, StorageError, TooLargeError, UncertainError, UnsupportedError,
     WrongTypeError)
+from ._keys import make_key, split_key
 from ._records import BackupInfo, BatchJobInfo, Explanation, IndexInfo, Pair
 from ._store import MISSING, Batch, Store
 from ._transactions import Snapshot, Transaction
@@ -48,7 +49,8 @@ __all__ = [
     "MISSING", "NoSpaceError", "NotFoundError", "OutOfMemoryError", "Pair", "PathWarning",
     "ReadOnlyError", "Snapshot", "StorageError", "Store", "TooLargeError", "Transaction",
     "TransactionWarning", "UncertainError", "UnsupportedError", "WrongTypeError", "connect",
-    "encode_common", "list_backups", "new_id", "open", "restore_backup", "verify_backups", "words",
+    "encode_common", "list_backups", "make_key", "new_id", "open", "restore_backup", "split_key",
+    "verify_backups", "words",
 ]
 
 # Tracebacks then say ashlar.ConflictError, not ashlar._errors.ConflictError.

@@ -63,6 +63,7 @@ Methods key_value_methods();
 std::vector<PyType_Slot> key_value_slots();
 Methods query_methods();
 Methods query_functions();
+Methods key_functions();
 Methods feed_methods();
 Methods maintenance_methods();
 Methods maintenance_functions();

@@ -11,6 +11,7 @@ namespace {
 Ref make_module() {
   static Methods functions = maintenance_functions();
   for (const PyMethodDef& function : query_functions()) functions.push_back(function);
+  for (const PyMethodDef& function : key_functions()) functions.push_back(function);
   functions.push_back({});
   // The size of -1 declares process-wide state.
   static PyModuleDef definition{

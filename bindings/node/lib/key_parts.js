@@ -1,0 +1,43 @@
+// Keys from parts. The library has the encoding. A part travels as text whose first letter tells
+// its kind: "s" for a string, "i" for an integer, and "t" for a time in milliseconds.
+"use strict";
+
+const { types } = require("node:util");
+const { invalid, text } = require("./arguments");
+const native = require("./native");
+const { checkCount } = require("./signatures");
+
+const LONE_SURROGATE = /\p{Surrogate}/u;
+
+/** @param {unknown} part */
+function tagged(part) {
+  if (typeof part === "string" && !LONE_SURROGATE.test(part)) return `s${part}`;
+  if (typeof part === "bigint" || Number.isSafeInteger(part)) return `i${part}`;
+  if (types.isDate(part) && part.getUTCFullYear() >= 1 && part.getUTCFullYear() <= 9999) {
+    return `t${part.getTime()}`;
+  }
+  throw invalid("a part of a key is a well-formed string, a safe integer, a bigint, " +
+    "or a Date of the years 1 to 9999");
+}
+
+/** @param {string} part */
+function untagged(part) {
+  const rest = part.slice(1);
+  if (part[0] === "s") return rest;
+  if (part[0] === "t") return new Date(Number(rest));
+  return Number.isSafeInteger(Number(rest)) ? Number(rest) : BigInt(rest);
+}
+
+/**
+ * @param {unknown} first
+ * @param {unknown[]} rest
+ */
+const makeKey = (first, ...rest) => native.joinKey([first, ...rest].map(tagged));
+
+/** @param {unknown} key */
+function splitKey(key) {
+  checkCount("splitKey", arguments, 1);
+  return native.parseKey(text(key, "the key")).map(untagged);
+}
+
+module.exports = { makeKey, splitKey };
