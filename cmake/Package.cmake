@@ -63,8 +63,7 @@ ashlar_package(development libashlar-dev libdevel "development files"
 for CMake and pkg-config.")
 string(JOIN ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
   "${library_package} (= ${PROJECT_VERSION})" libisal-dev libxxhash-dev liblz4-dev libzstd-dev
-  libsnappy-dev libsimdjson-dev libre2-dev libicu-dev "pkgconf | pkg-config")
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS nlohmann-json3-dev)
+  libsnappy-dev libsimdjson-dev libre2-dev libicu-dev nlohmann-json3-dev "pkgconf | pkg-config")
 
 ashlar_package(program ashlar database "command-line program"
   "This package contains the ashlar program: a shell, queries, import and export,

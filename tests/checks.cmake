@@ -8,6 +8,7 @@ if(NOT ASHLAR_SANITIZE AND NOT ASHLAR_FUZZ)
   add_test(NAME build_jobs COMMAND ${CMAKE_CURRENT_LIST_DIR}/build_jobs_test ${PROJECT_SOURCE_DIR})
   add_test(NAME probes COMMAND ${CMAKE_CURRENT_LIST_DIR}/probes_test ${PROJECT_SOURCE_DIR})
   add_test(NAME skips COMMAND ${CMAKE_CURRENT_LIST_DIR}/skips_test ${PROJECT_SOURCE_DIR})
+  ashlar_pytest(compile ${CMAKE_CURRENT_LIST_DIR}/compile_test.py)
   add_test(NAME install COMMAND ${CMAKE_CURRENT_LIST_DIR}/install_test ${PROJECT_SOURCE_DIR}
     ${PROJECT_BINARY_DIR} ${PROJECT_BINARY_DIR}/install-test)
   set_tests_properties(install PROPERTIES TIMEOUT 600)

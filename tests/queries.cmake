@@ -33,6 +33,14 @@ target_compile_definitions(jsonpath_test PRIVATE
 
 # For bindings/python/tests/test_calls.py.
 find_package(nlohmann_json 3.11 REQUIRED)
-add_executable(call_runner calls/main.cc calls/cpp_runner.cc calls/c_runner.cc)
+add_executable(call_runner calls/main.cc calls/cpp_runner.cc calls/header_runner.cc
+  calls/c_runner.cc)
 target_link_libraries(call_runner PRIVATE ashlar_c ashlar_test_flags nlohmann_json::nlohmann_json)
 set_target_properties(call_runner PROPERTIES UNITY_BUILD ON)
+
+# A program of its own, because the names of its header, such as open(), would hide others.
+ashlar_test(application_header)
+target_link_libraries(application_header_test PRIVATE ashlar_connect ashlar_bulk GTest::gmock
+  nlohmann_json::nlohmann_json)
+ashlar_test(lifetimes IN threaded_tests)
+target_link_libraries(lifetimes_test PRIVATE ashlar_connect)

@@ -1,26 +1,13 @@
 // The data layer of a small social blog. blog.py is the same in Python, and they share their data.
 #pragma once
 
-#include <ashlar/json.h>
+#include <ashlar/ashlar.h>
 
 #include <algorithm>
-#include <chrono>
-#include <ctime>
-#include <optional>
-#include <stdexcept>
-#include <string>
-#include <utility>
-#include <vector>
 
 namespace blog {
 
-using ashlar::Json;
-using Time = std::chrono::system_clock::time_point;
-
-// what() is the field whose value someone else has: name, mail or slug.
-struct Taken : std::runtime_error {
-  using std::runtime_error::runtime_error;
-};
+using ashlar::descending, ashlar::Json, ashlar::Keyed, ashlar::Time;
 
 struct User {
   std::string name, mail;
@@ -28,13 +15,14 @@ struct User {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(User, name, mail)
 
 struct Article {
-  std::string slug, author, title, created, body;
+  std::string slug, author, title, body;
   std::vector<std::string> tags, words;
+  Time created;
   int likes = 0;
 };
 // With defaults, because a page leaves out the body.
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Article, slug, author, title, created, body, tags,
-                                                words, likes)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Article, slug, author, title, body, tags, words,
+                                                created, likes)
 
 struct Comment {
   std::string author, text;
@@ -42,7 +30,8 @@ struct Comment {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Comment, author, text)
 
 struct Job {
-  std::string article, due;
+  std::string article;
+  Time due;
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Job, article, due)
 
@@ -53,148 +42,114 @@ struct Choice {
 };
 
 struct Row {
-  ashlar::Keyed<Article> article;
+  Keyed<Article> article;
   std::string name;  // of its author
   bool liked = false, followed = false;
 };
 
-// This application turns Ashlar's errors into exceptions.
-inline void must(const ashlar::Status& status) {
-  if (status.is(ashlar::StatusCode::kDuplicate)) throw Taken(ashlar::duplicate_index(status));
-  if (!status.ok()) throw std::runtime_error(status.to_string());
-}
-
-template <typename T>
-T must(ashlar::Result<T> result) {
-  must(result.status());
-  return *std::move(result);
-}
-
-template <typename T>
-std::optional<T> if_found(ashlar::Result<T> result) {
-  if (result.status().is(ashlar::StatusCode::kNotFound)) return std::nullopt;
-  return must(std::move(result));
-}
-
-// As Python and Node store a time: 2026-05-04T07:00:00.000Z.
-inline std::string as_text(Time time) {
-  const std::time_t seconds = std::chrono::system_clock::to_time_t(time);
-  const auto milliseconds = time.time_since_epoch() / std::chrono::milliseconds(1) % 1000;
-  std::tm parts{};
-  char text[32];
-  return std::string(text, std::strftime(text, sizeof text, "%FT%T.", gmtime_r(&seconds, &parts))) +
-         std::to_string(1000 + milliseconds).substr(1) + "Z";
-}
-
+// A name, mail or slug that is taken throws an ashlar::Error, whose index() is that field.
 class Blog {
  public:
   static constexpr uint64_t kPage = 20;
   static constexpr std::chrono::minutes kLease{5};
 
-  explicit Blog(ashlar::Database& database) : db_(database) {
+  explicit Blog(ashlar::Db db) : db_(std::move(db)) {
     const auto index = [&](std::string_view name, ashlar::IndexOptions options) {
       options.exist_ok = true;
-      must(database.create_index(name, options));
+      db_.create_index(name, options);
     };
     index("name", {.prefix = "user:", .fields = {"name"}, .unique = true});
     index("mail", {.prefix = "user:", .fields = {"mail"}, .unique = true, .collation = "nocase"});
     index("slug", {.prefix = "article:", .fields = {"slug"}, .unique = true});
-    index("newest", {.prefix = "article:", .fields = {ashlar::descending("created")}});
+    index("newest", {.prefix = "article:", .fields = {descending("created")}});
     for (const char* field : {"author", "tags", "words"})
-      index(field, {.prefix = "article:", .fields = {field, ashlar::descending("created")}});
+      index(field, {.prefix = "article:", .fields = {field, descending("created")}});
     index("likes", {.prefix = "like:", .fields = {"article"}});
     index("due", {.prefix = "job:", .fields = {"due"}});
   }
 
-  std::string register_user(const User& user) { return must(db_.add("user:", user)); }
+  std::string register_user(const User& user) { return db_.add("user:", user); }
 
-  std::optional<std::string> log_in(const std::string& mail) {
-    const auto user = if_found(db_.find_one<User>("user:", {{"mail", {{"$ieq", mail}}}}));
-    return user ? std::optional(user->key) : std::nullopt;
+  std::optional<Keyed<User>> log_in(const std::string& mail) {
+    return db_.find_one<User>("user:", {{"mail", {{"$ieq", mail}}}});
   }
 
   void follow(const std::string& reader, const std::string& author) {
-    must(db_.update("follows:" + reader, {{"$addToSet", {{"authors", author}}}}, /*upsert=*/true));
+    db_.patch("follows:" + reader, {{"$addToSet", {{"authors", author}}}}, {.upsert = true});
   }
 
   std::string post(Article article, Time now) {
-    article.created = as_text(now);
+    article.created = now;
     article.words = ashlar::words(article.title);
-    return must(db_.transact([&](ashlar::JsonTransaction& tx) -> ashlar::Result<std::string> {
-      auto key = tx.add("article:", article);
-      const ashlar::Status queued =
-          key.ok() ? tx.add("job:", Job{*key, article.created}).status() : key.status();
-      return queued.ok() ? key : queued;
-    }));
+    return db_.transact([&](ashlar::Tx& tx) {
+      std::string key = tx.add("article:", article);
+      tx.add("job:", Job{key, now});
+      return key;
+    });
   }
 
-  std::optional<ashlar::Keyed<Article>> article(const std::string& slug) {
-    return if_found(db_.find_one<Article>("article:", {{"slug", slug}}));
+  std::optional<Keyed<Article>> article(const std::string& slug) {
+    return db_.find_one<Article>("article:", {{"slug", slug}});
   }
 
-  std::vector<ashlar::Keyed<Comment>> comments(const std::string& article) {
-    return must(db_.find<Comment>("comment:" + article + "/"));
+  std::vector<Comment> comments(const std::string& article) {
+    return db_.values<Comment>("comment:" + article + "/").to_vector();
   }
 
   std::vector<Row> page(const std::string& reader, uint64_t number, const Choice& choice) {
-    const Json follows = if_found(db_.get_json("follows:" + reader))
-                             .value_or(Json::object())
-                             .value("authors", Json::array());
+    const Json follows = db_.get_path("follows:" + reader, "authors").value_or(Json::array());
     std::vector<Row> rows;
-    for (auto& found : must(db_.find<Article>("article:", filter_of(reader, choice, follows),
-                                              {.sort = {ashlar::descending("created")},
-                                               .limit = kPage,
-                                               .skip = (number - 1) * kPage,
-                                               .without = {"body", "words"}}))) {
-      const std::string author = found.value.author;
-      const bool liked = must(db_.exists("like:" + reader + "/" + found.key));
-      rows.push_back({std::move(found), must(db_.get_json<User>(author)).name, liked,
-                      std::count(follows.begin(), follows.end(), author) > 0});
+    for (const auto& found : db_.find<Article>("article:", filter_of(reader, choice, follows),
+                                               {.sort = {descending("created")},
+                                                .limit = kPage,
+                                                .skip = (number - 1) * kPage,
+                                                .without = {"body", "words"}})) {
+      rows.push_back({found, db_.get<User>(found.value.author).value_or(User{}).name,
+                      db_.exists("like:" + reader + "/" + found.key),
+                      std::ranges::count(follows, Json(found.value.author)) > 0});
     }
     return rows;
   }
 
   uint64_t count(const std::string& tag) {
-    return must(db_.count_where("article:", tag.empty() ? Json() : Json{{"tags", tag}}));
+    return tag.empty() ? db_.count_where("article:") : db_.count_where("article:", {{"tags", tag}});
   }
 
   std::vector<std::pair<Json, uint64_t>> top_tags() {
-    auto tags = must(db_.count_by("article:", "tags"));
+    auto tags = db_.count_by("article:", "tags");
     std::erase_if(tags, [](const auto& tag) { return tag.first.is_null(); });
-    std::stable_sort(tags.begin(), tags.end(),
-                     [](const auto& a, const auto& b) { return a.second > b.second; });
+    std::ranges::stable_sort(tags, std::greater(), [](const auto& tag) { return tag.second; });
     tags.resize(std::min<std::size_t>(tags.size(), 10));
     return tags;
   }
 
   bool like(const std::string& reader, const std::string& article) {
-    return must(db_.transact([&](ashlar::JsonTransaction& tx) -> ashlar::Result<bool> {
-      auto is_new = tx.insert("like:" + reader + "/" + article, {{"article", article}});
-      const ashlar::Status counted =
-          is_new.value_or(false) ? tx.update(article, {{"$inc", {{"likes", 1}}}}) : is_new.status();
-      return counted.ok() ? is_new : counted;
-    }));
+    return db_.transact([&](ashlar::Tx& tx) {
+      const bool is_new = tx.insert("like:" + reader + "/" + article, {{"article", article}});
+      if (is_new) tx.patch(article, {{"$inc", {{"likes", 1}}}});
+      return is_new;
+    });
   }
 
   void comment(const std::string& article, const Comment& comment) {
-    must(db_.add("comment:" + article + "/", comment));
+    db_.add("comment:" + article + "/", comment);
   }
 
   void remove(const std::string& article) {
-    must(db_.transact([&](ashlar::JsonTransaction& tx) {
-      ashlar::Status status = tx.del(article);
-      if (status.ok()) status = tx.delete_where("comment:" + article + "/", {}).status();
-      return status.ok() ? tx.delete_where("like:", {{"article", article}}).status() : status;
-    }));
+    db_.transact([&](ashlar::Tx& tx) {
+      tx.del(article);
+      tx.delete_where("comment:" + article + "/", {});
+      tx.delete_where("like:", {{"article", article}});
+    });
   }
 
   // The oldest due job. Unless it is finished, it is due again.
-  std::optional<ashlar::Keyed<Job>> take_job(Time now) {
-    return if_found(db_.update_one<Job>("job:", {{"due", {{"$lte", as_text(now)}}}},
-                                        {{"due", as_text(now + kLease)}}, {.sort = {"due"}}));
+  std::optional<Keyed<Job>> take_job(Time now) {
+    return db_.update_one<Job>("job:", {{"due", {{"$lte", now}}}}, {{"due", now + kLease}},
+                               {.sort = {"due"}});
   }
 
-  void finish_job(const std::string& job) { must(db_.del(job)); }
+  void finish_job(const std::string& job) { db_.del(job); }
 
  private:
   Json filter_of(const std::string& reader, const Choice& choice, const Json& follows) {
@@ -204,12 +159,11 @@ class Blog {
     if (choice.followed) return {{"author", {{"$in", follows}}}};
     if (!choice.liked) return {};
     Json keys = Json::array();
-    for (const auto& like : must(db_.find("like:" + reader + "/")))
-      keys.push_back(like.value.at("article"));
+    for (const Json& like : db_.values("like:" + reader + "/")) keys.push_back(like.at("article"));
     return {{"$key", {{"$in", keys}}}};
   }
 
-  ashlar::JsonDatabase db_;
+  ashlar::Db db_;
 };
 
 }  // namespace blog

@@ -11,7 +11,7 @@ namespace {
 using ashlar::Json;
 
 blog::Time time_of(const Json& milliseconds) {
-  return blog::Time(std::chrono::milliseconds(milliseconds.get<int64_t>()));
+  return blog::Time() + std::chrono::milliseconds(milliseconds.get<int64_t>());
 }
 
 Json shown(const ashlar::Keyed<blog::Article>& article) {
@@ -26,14 +26,14 @@ Json read(blog::Blog& site, const std::string& call, const Json& a) {
   if (call == "top_tags") return site.top_tags();
   if (call == "log_in") {
     const auto user = site.log_in(a.at("mail"));
-    return user ? Json(*user) : Json();
+    return user ? Json(user->key) : Json();
   }
   Json rows = Json::array();
   if (call == "article") {
     const auto found = site.article(a.at("slug"));
     if (!found) return nullptr;
     for (const auto& comment : site.comments(found->key))
-      rows.push_back(Json(nlohmann::json(comment.value)));
+      rows.push_back(Json(nlohmann::json(comment)));
     Json whole = shown(*found);
     whole["comments"] = rows;
     return whole;
@@ -75,14 +75,14 @@ Json run(blog::Blog& site, const std::string& call, const Json& a) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-  const auto database = blog::must(ashlar::Database::connect(argc > 1 ? argv[1] : ""));
-  blog::Blog site(*database);
+  blog::Blog site(ashlar::connect(argc > 1 ? argv[1] : ""));
   for (std::string line; std::getline(std::cin, line); std::cout.flush()) {
     const Json request = Json::parse(line);
     try {
       std::cout << Json{{"result", run(site, request.at(0), request.at(1))}} << "\n";
-    } catch (const blog::Taken& taken) {
-      std::cout << Json{{"taken", taken.what()}} << "\n";
+    } catch (const ashlar::Error& error) {
+      if (!error.is(ashlar::StatusCode::kDuplicate)) throw;
+      std::cout << Json{{"taken", error.index()}} << "\n";
     }
   }
   return 0;

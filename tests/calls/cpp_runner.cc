@@ -37,13 +37,6 @@ Json rows_of(const Range& range) {
   return rows;
 }
 
-std::vector<SortField> order_of(const std::vector<std::string>& names) {
-  std::vector<SortField> fields;
-  fields.reserve(names.size());
-  for (const std::string& name : names) fields.push_back(signed_field(name));
-  return fields;
-}
-
 // `write` and `scan` are the last arguments of writes and scans, which differ between the targets.
 template <typename Target, typename Write, typename... Scan>
 std::optional<Json> run_on_keys(Target& db, const Case& c, const Write& write,
@@ -78,9 +71,7 @@ std::optional<Json> run_on_keys(Target& db, const Case& c, const Write& write,
     return rows;
   }
   if (!c.is("get_many")) return std::nullopt;
-  const std::vector<std::string> keys = c.texts("keys");
-  for (const auto& value :
-       must(db.get_many(std::vector<std::string_view>(keys.begin(), keys.end()))))
+  for (const auto& value : must(db.get_many(c.texts("keys"))))
     rows.push_back(to_row(value.value_or("null")));
   return rows;
 }
@@ -88,11 +79,7 @@ std::optional<Json> run_on_keys(Target& db, const Case& c, const Write& write,
 template <typename Target>
 std::optional<Json> run_query(Target& db, const Case& c) {
   const std::string prefix = c.text("prefix"), filter = c.filter(), field = c.text("field");
-  const QueryOptions options{.sort = order_of(c.texts("sort")),
-                             .limit = c.arguments.value("limit", UINT64_MAX),
-                             .skip = c.arguments.value("skip", 0U),
-                             .fields = c.texts("fields"),
-                             .without = c.texts("without")};
+  const QueryOptions options = c.query_options();
   if (c.is("find")) return rows_of(db.find(prefix, filter, options));
   if (c.is("find_one")) return if_found(db.find_one(prefix, filter, options));
   if (c.is("count_where")) return must(db.count_where(prefix, filter, options));
@@ -117,13 +104,7 @@ std::optional<Json> run_in_cpp(Database& db, const Case& c, bool in_transaction)
   if (c.is("words")) return words(c.text("text"));
   if (c.is("drop_index")) return must(db.drop_index(c.text("name")));
   if (c.is("rebuild_index")) return must(db.rebuild_index(c.text("name")));
-  if (c.is("create_index")) {
-    return must(db.create_index(c.text("name"), {.prefix = c.text("prefix"),
-                                                 .fields = order_of(c.texts("fields")),
-                                                 .unique = c.flag("unique"),
-                                                 .collation = c.text("collation"),
-                                                 .exist_ok = c.flag("exist_ok")}));
-  }
+  if (c.is("create_index")) return must(db.create_index(c.text("name"), c.index_options()));
   if (c.is("indexes")) {
     Json names = Json::array();
     for (const IndexInfo& index : must(db.indexes())) names.push_back(index.name);

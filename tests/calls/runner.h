@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "ashlar/json.h"
+#include "ashlar/ashlar.h"
 
 namespace ashlar::calls {
 
@@ -28,6 +28,25 @@ struct Case {
     return arguments.at("where").is_string() ? text("where") : json("where");
   }
   std::chrono::milliseconds ttl() const { return std::chrono::seconds(arguments.value("ttl", 0)); }
+  std::vector<SortField> order(const char* name) const {
+    std::vector<SortField> fields;
+    for (const std::string& field : texts(name)) fields.push_back(signed_field(field));
+    return fields;
+  }
+  QueryOptions query_options() const {
+    return {.sort = order("sort"),
+            .limit = arguments.value("limit", UINT64_MAX),
+            .skip = arguments.value("skip", 0U),
+            .fields = texts("fields"),
+            .without = texts("without")};
+  }
+  IndexOptions index_options() const {
+    return {.prefix = text("prefix"),
+            .fields = order("fields"),
+            .unique = flag("unique"),
+            .collation = text("collation"),
+            .exist_ok = flag("exist_ok")};
+  }
 
   std::string call;
   Json arguments;
@@ -40,6 +59,9 @@ inline Json rounded_seconds(std::chrono::milliseconds left) {
 
 // These return nullopt for a call that the language lacks, and throw Failed.
 std::optional<Json> run_in_cpp(Database& db, const Case& given, bool in_transaction);
+namespace header {
+std::optional<Json> run_in_header(Db& db, const Case& given, bool in_transaction);
+}  // namespace header
 std::optional<Json> run_in_c(const std::string& target, bool connects, const Case& given);
 
 }  // namespace ashlar::calls

@@ -33,6 +33,10 @@ def cpp(*arguments):
     return in_process([NATIVE_RUNNER, "cpp"], OWN_RUNTIME, *arguments)
 
 
+def header(*arguments):
+    return in_process([NATIVE_RUNNER, "header"], OWN_RUNTIME, *arguments)
+
+
 def c(*arguments):
     return in_process([NATIVE_RUNNER, "c"], OWN_RUNTIME, *arguments)
 

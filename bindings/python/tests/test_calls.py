@@ -16,6 +16,7 @@ LACKING = json.loads((FOLDER / "lacking.json").read_text())
 LANGUAGES = {"python": (runners.python, FOLDER, True),
              "asyncio": (runners.with_asyncio, FOLDER, True),
              "cpp": (runners.cpp, runners.NATIVE_RUNNER, True),
+             "header": (runners.header, runners.NATIVE_RUNNER, True),
              "node": (runners.node, runners.ADDON, True),
              "c": (runners.c, runners.NATIVE_RUNNER, False),
              "cli": (runners.cli, runners.PROGRAM, False)}

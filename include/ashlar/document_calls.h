@@ -1,0 +1,449 @@
+// The calls that Db, Tx and DbSnapshot of ashlar/ashlar.h share. Each converts its arguments, makes
+// the call of the same name in ashlar/database.h, which documents it, and throws that call's error.
+//
+// T is Json, or any type that nlohmann-json converts. A stored value that does not fit T throws
+// kInvalidArgument, with its key.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "ashlar/error.h"
+#include "ashlar/json_conversion.h"
+#include "ashlar/rows.h"
+#include "ashlar/time.h"
+
+namespace ashlar {
+
+struct PatchOptions {
+  // An absent key counts as {}. Otherwise it throws kNotFound.
+  bool upsert = false;
+  std::optional<Durability> durability{};
+  // For a key that the upsert creates.
+  std::chrono::milliseconds ttl{0};
+};
+
+namespace document_internal {
+
+using argument_internal::Text;
+using json_internal::Doubt;
+
+inline std::string undoubted(Result<std::string> text, const Doubt& doubt) {
+  if (doubt) throw Error(Status::invalid_argument(doubt->text()));
+  return or_throw(std::move(text));
+}
+
+template <typename T>
+std::optional<T> if_found(Result<T> result) {
+  if (result.status().is(StatusCode::kNotFound)) return std::nullopt;
+  return or_throw(std::move(result));
+}
+
+// NOLINTBEGIN(google-explicit-constructor)
+
+// An argument that is stored: a Json, also in braces, or what converts to one. {} is an object.
+struct Value {
+  Value() = default;
+  Value(Json::initializer_list_t members) : Value(Json(members)) {}
+  template <typename T>
+  Value(const T& value) {
+    constexpr bool kConverts = json_internal::Struct<T> || std::is_convertible_v<const T&, Json>;
+    static_assert(
+        kConverts,
+        "this type has no JSON form: see NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE for a struct, "
+        "and ashlar::Time for a time");
+    if constexpr (kConverts) {
+      Doubt doubt;
+      text = undoubted(json_internal::text_of(value, &doubt), doubt);
+    }
+  }
+
+  std::string text = "{}";
+};
+
+// A Value, or std::nullopt for an absent key.
+struct OptionalValue {
+  OptionalValue(std::nullopt_t /*absent*/) {}
+  OptionalValue(Json::initializer_list_t members) : text(Value(members).text) {}
+  template <typename T>
+  OptionalValue(const T& value) : text(Value(value).text) {}
+  template <typename T>
+  OptionalValue(const std::optional<T>& value) {
+    if (value) text = Value(*value).text;
+  }
+
+  std::optional<std::string> text;
+};
+
+// A filter or update: a Json object, or text in the language of QUERIES.md. A write refuses null
+// and empty text, which are what a missing part of a request gives.
+template <bool kWrites>
+struct Query {
+  Query() = default;
+  Query(Json::initializer_list_t members) : text(text_of(members)) {}
+  template <typename T>
+  Query(const T& given) {
+    if constexpr (argument_internal::Textual<const T&>) {
+      text = Text(given);
+      if (kWrites && text.find_first_not_of(" \t\r\n") == std::string::npos) {
+        throw Error(Status::invalid_argument(
+            "the filter or update of a write is empty text; to match all documents, write {}"));
+      }
+    } else if constexpr (json_internal::Struct<T>) {
+      text = text_of(nlohmann::json(given));
+    } else {
+      text = text_of(given);
+    }
+  }
+  static std::string text_of(const json_internal::Object& object) {
+    Doubt doubt;
+    return undoubted(object.text(kWrites, &doubt), doubt);
+  }
+
+  std::string text = "{}";
+};
+using Filter = Query<false>;
+using WriteFilter = Query<true>;
+using Patch = Query<true>;
+
+// NOLINTEND(google-explicit-constructor)
+
+// Database and Transaction spell their options differently. These two classes hide that: read(),
+// scan() and write() pass a call its target, followed by that target's last arguments.
+struct OnDatabase {
+  Database& target() const {
+    if (database == nullptr) throw Error(Status::invalid_argument("the database is closed"));
+    return *database;
+  }
+  auto read(const auto& call) const { return call(target(), ReadOptions{snapshot.get()}); }
+  auto scan(RangeOptions options, const auto& call) const {
+    if (snapshot != nullptr) options.snapshot = snapshot.get();
+    return call(target(), options);
+  }
+  auto query(const QueryOptions& options, const auto& call) const {
+    if (snapshot == nullptr) return call(target(), options);
+    QueryOptions at_snapshot = options;
+    at_snapshot.snapshot = snapshot.get();
+    return call(target(), at_snapshot);
+  }
+  auto write(const WriteOptions& options, const auto& call) const {
+    return call(target(), options);
+  }
+
+  std::shared_ptr<Database> database;
+  std::shared_ptr<const Snapshot> snapshot{};
+};
+
+struct OnTransaction {
+  Transaction& target() const { return transaction; }
+  auto read(const auto& call) const { return call(transaction); }
+  auto scan(const RangeOptions& options, const auto& call) const {
+    if (options.snapshot != nullptr)
+      throw Error(Status::invalid_argument("a range in a transaction takes no snapshot"));
+    return call(transaction, options.reverse, options.limit);
+  }
+  auto query(const QueryOptions& options, const auto& call) const {
+    return call(transaction, options);
+  }
+  auto write(const WriteOptions& options, const auto& call) const {
+    if (options.durability) {
+      json_internal::warn(transaction, {Warning::Kind::kArgument,
+                                        "the durability of a write in a transaction has no effect",
+                                        "give it in the transaction's options"});
+    }
+    return call(transaction, options.ttl);
+  }
+
+  std::shared_ptr<Database> database;  // null after its end
+  mutable Transaction transaction;
+};
+
+template <typename Place>
+class Reads {
+ public:
+  // --- One key ---
+
+  template <typename T = Json>
+  std::optional<T> get(Text key) const {
+    return decoded<T>(
+        key, if_found(place_.read([&](auto& on, auto... at) { return on.get(key, at...); })));
+  }
+  // The part of a document at a path such as "address.city"; nullopt if there is none.
+  template <typename T = Json>
+  std::optional<T> get_path(Text key, Text path) const {
+    return decoded<T>(
+        key,
+        if_found(place_.read([&](auto& on, auto... at) { return on.get_path(key, path, at...); })));
+  }
+  std::optional<CollectionValue> get_collection(Text key) const {
+    return if_found(
+        place_.read([&](auto& on, auto... at) { return on.get_collection(key, at...); }));
+  }
+  [[nodiscard]] bool exists(Text key) const {
+    return or_throw(place_.read([&](auto& on, auto... at) { return on.exists(key, at...); }));
+  }
+  // nullopt for a key that never expires. It throws kNotFound for an absent one.
+  std::optional<std::chrono::milliseconds> ttl(Text key) const {
+    return or_throw(place_.read([&](auto& on, auto... at) { return on.ttl(key, at...); }));
+  }
+
+  // --- Many keys ---
+
+  // `keys` is any range of texts, or a list in braces.
+  template <typename T = Json>
+  std::vector<std::optional<T>> get_many(const argument_internal::Keys& keys) const {
+    const auto texts = or_throw(
+        place_.read([&](auto& on, auto... at) { return on.get_many(keys.views(), at...); }));
+    std::vector<std::optional<T>> all;
+    all.reserve(texts.size());
+    for (const auto& text : texts) all.push_back(decoded<T>(keys.views()[all.size()], text));
+    return all;
+  }
+  Rows<std::string> keys(Text prefix = {}, const RangeOptions& options = {}) const {
+    return {place_.database,
+            place_.scan(options, [&](auto& on, auto... how) { return on.keys(prefix, how...); }),
+            [](std::string_view key) { return std::string(key); }};
+  }
+  // The keys that begin with `prefix`, and their documents.
+  template <typename T = Json>
+  Rows<Keyed<T>> prefix(Text prefix, const RangeOptions& options = {}) const {
+    return {place_.database, entries(prefix, options), keyed<T>};
+  }
+  template <typename T = Json>
+  Rows<T> values(Text prefix = {}, const RangeOptions& options = {}) const {
+    return {place_.database, entries(prefix, options),
+            [](const Entry& entry) { return decode<T>(entry.key, entry.value); }};
+  }
+  // The keys in [from, to) and their documents. An empty `to` means no upper bound.
+  template <typename T = Json>
+  Rows<Keyed<T>> range(Text from, Text to, const RangeOptions& options = {}) const {
+    return {place_.database,
+            place_.scan(options, [&](auto& on, auto... how) { return on.range(from, to, how...); }),
+            keyed<T>};
+  }
+  uint64_t count(Text prefix = {}) const {
+    return or_throw(place_.read([&](auto& on, auto... at) { return on.count(prefix, at...); }));
+  }
+  uint64_t count_range(Text from, Text to) const {
+    return or_throw(
+        place_.read([&](auto& on, auto... at) { return on.count_range(from, to, at...); }));
+  }
+
+  // --- Queries ---
+
+  // With QueryOptions::keys_only, each value is read from null.
+  template <typename T = Json>
+  Rows<Keyed<T>> find(Text prefix, const Filter& filter = {},
+                      const QueryOptions& options = {}) const {
+    const auto call = [&](auto& on, const auto& how) { return on.find(prefix, filter.text, how); };
+    return {place_.database, place_.query(options, call),
+            [keys_only = options.keys_only](const Entry& entry) {
+              return keyed<T>({entry.key, keys_only ? "null" : entry.value});
+            }};
+  }
+  template <typename T = Json>
+  std::optional<Keyed<T>> find_one(Text prefix, const Filter& filter = {},
+                                   const QueryOptions& options = {}) const {
+    Result<Document> found = place_.query(
+        options, [&](auto& on, const auto& how) { return on.find_one(prefix, filter.text, how); });
+    if (found.ok() && options.keys_only) found->value = "null";
+    return if_found(json_internal::keyed<T>(found));
+  }
+  uint64_t count_where(Text prefix, const Filter& filter = {},
+                       const QueryOptions& options = {}) const {
+    return or_throw(place_.query(options, [&](auto& on, const auto& how) {
+      return on.count_where(prefix, filter.text, how);
+    }));
+  }
+  // Each value of the field with its number of documents.
+  template <typename T = Json>
+  std::vector<std::pair<T, uint64_t>> count_by(Text prefix, Text field, const Filter& filter = {},
+                                               const QueryOptions& options = {}) const {
+    return or_throw(
+        json_internal::counts_of<T>(field, place_.query(options, [&](auto& on, const auto& how) {
+          return on.count_by(prefix, field, filter.text, how);
+        })));
+  }
+  template <typename T = Json>
+  Rows<T> distinct(Text prefix, Text field, const Filter& filter = {},
+                   const QueryOptions& options = {}) const {
+    const auto call = [&](auto& on, const auto& how) {
+      return on.distinct(prefix, field, filter.text, how);
+    };
+    return {place_.database, place_.query(options, call),
+            [name = std::string(field)](std::string_view text) { return decode<T>(name, text); }};
+  }
+  template <typename T = Json>
+  Rows<T> group(Text prefix, const Grouping& grouping, const Filter& filter = {},
+                const QueryOptions& options = {}) const {
+    const auto call = [&](auto& on, const auto& how) {
+      return on.group(prefix, grouping, filter.text, how);
+    };
+    return {place_.database, place_.query(options, call),
+            [](std::string_view text) { return decode<T>("a group", text); }};
+  }
+  Explanation explain(Text prefix, const Filter& filter = {},
+                      const QueryOptions& options = {}) const {
+    return or_throw(place_.query(
+        options, [&](auto& on, const auto& how) { return on.explain(prefix, filter.text, how); }));
+  }
+
+ protected:
+  explicit Reads(Place place) : place_(std::move(place)) {}
+
+  Place place_;
+
+ private:
+  template <typename T>
+  static T decode(std::string_view key, std::string_view text) {
+    static_assert(!argument_internal::OneOf<T, std::string_view>, "read text as a std::string");
+    return or_throw(json_internal::value_of<T>(key, text));
+  }
+  template <typename T>
+  static std::optional<T> decoded(std::string_view key, const std::optional<std::string>& text) {
+    return text ? std::optional<T>(std::in_place, decode<T>(key, *text)) : std::nullopt;
+  }
+  template <typename T>
+  static Keyed<T> keyed(const Entry& entry) {
+    return or_throw(json_internal::keyed<T>(entry.key, entry.value));
+  }
+  EntryRange entries(Text prefix, const RangeOptions& options) const {
+    return place_.scan(options, [&](auto& on, auto... how) { return on.prefix(prefix, how...); });
+  }
+};
+
+}  // namespace document_internal
+
+// Writes that take effect together, in db.write(batch). See ashlar/batch.h.
+class DbBatch {
+  using Text = argument_internal::Text;
+
+ public:
+  void set(Text key, const document_internal::Value& value, const WriteOptions& options = {}) {
+    if (options.durability)
+      throw Error(Status::invalid_argument("give the durability of a batch to write()"));
+    bytes_.set(key, value.text, options.ttl);
+  }
+  void del(Text key) { bytes_.del(key); }
+  void del_range(Text from, Text to) { bytes_.del_range(from, to); }
+  void clear() { bytes_.clear(); }
+  bool empty() const { return bytes_.empty(); }
+  std::size_t size() const { return bytes_.size(); }
+  const Batch& bytes() const { return bytes_; }
+
+ private:
+  Batch bytes_;
+};
+
+namespace document_internal {
+
+template <typename Place>
+class Calls : public Reads<Place> {
+ public:
+  void set(Text key, const Value& value, const WriteOptions& options = {}) {
+    apply(options, [&](auto& on, auto how) { return on.set(key, value.text, how); });
+  }
+  // Stores the value under the prefix and a new_id(), and returns that key.
+  std::string add(Text prefix, const Value& value, const WriteOptions& options = {}) {
+    return apply(options, [&](auto& on, auto how) { return on.add(prefix, value.text, how); });
+  }
+  // Stores the value only if the key is new, and returns whether it did.
+  bool insert(Text key, const Value& value, const WriteOptions& options = {}) {
+    return apply(options, [&](auto& on, auto how) { return on.insert(key, value.text, how); });
+  }
+  void del(Text key, const WriteOptions& options = {}) {
+    apply_without_ttl(options, [&](auto& on, auto... how) { return on.del(key, how...); });
+  }
+  void del_range(Text from, Text to, const WriteOptions& options = {}) {
+    apply_without_ttl(options,
+                      [&](auto& on, auto... how) { return on.del_range(from, to, how...); });
+  }
+  void write(const DbBatch& batch, const WriteOptions& options = {}) {
+    apply(options, [&](auto& on, auto how) { return on.write(batch.bytes(), how); });
+  }
+  int64_t increment(Text key, argument_internal::Integer delta = 1,
+                    const WriteOptions& options = {}) {
+    return apply(options, [&](auto& on, auto how) { return on.increment(key, delta, how); });
+  }
+  // Stores `desired` if the key holds `expected`, and returns whether it did. The order of members
+  // and the spelling of numbers do not count, so that what get() has returned is equal.
+  bool compare_and_set(Text key, const OptionalValue& expected, const OptionalValue& desired,
+                       const WriteOptions& options = {}) {
+    for (std::optional<std::string> stored = expected.text;;) {
+      const auto swap = [&](auto& on, auto how) {
+        return on.compare_and_set(key, stored, desired.text, how);
+      };
+      if (apply(options, swap)) return true;
+      if (!expected.text) return false;
+      stored = if_found(place_.target().get(key));
+      const auto now = json_internal::parse<nlohmann::json>(stored.value_or(""));
+      if (!now.ok() || *now != nlohmann::json::parse(*expected.text)) return false;
+    }
+  }
+  // Changes parts of a document atomically, with a merge patch or with operators such as $inc.
+  void patch(Text key, const Patch& patch, const PatchOptions& options = {}) {
+    Update update;
+    update.operators(patch.text).upsert(options.upsert);
+    apply({options.durability, options.ttl},
+          [&](auto& on, auto how) { return on.update(key, update, how); });
+  }
+
+  // Both throw kNotFound for an absent key. A time that has passed deletes the key.
+  void expire(Text key, Time at, const WriteOptions& options = {}) {
+    apply_without_ttl(options, [&](auto& on, auto... how) { return on.expire(key, at, how...); });
+  }
+  void expire(Text key, std::chrono::milliseconds after, const WriteOptions& options = {}) {
+    expire(key, Time::now() + after, options);
+  }
+  void persist(Text key, const WriteOptions& options = {}) {
+    apply_without_ttl(options, [&](auto& on, auto... how) { return on.persist(key, how...); });
+  }
+
+  // Returns the changed document; nullopt if none matches. The change is made even if its result
+  // does not fit T.
+  template <typename T = Json>
+  std::optional<Keyed<T>> update_one(Text prefix, const WriteFilter& filter, const Patch& patch,
+                                     const QueryOptions& options = {}) {
+    return if_found(json_internal::keyed<T>(
+        place_.target().update_one(prefix, filter.text, patch.text, options)));
+  }
+  // Both are atomic, and return the number of documents. The filter {} matches all.
+  uint64_t update_where(Text prefix, const WriteFilter& filter, const Patch& patch,
+                        const QueryOptions& options = {}) {
+    return or_throw(place_.target().update_where(prefix, filter.text, patch.text, options));
+  }
+  uint64_t delete_where(Text prefix, const WriteFilter& filter, const QueryOptions& options = {}) {
+    return or_throw(place_.target().delete_where(prefix, filter.text, options));
+  }
+
+  void savepoint(Text name) { or_throw(place_.target().savepoint(name)); }
+  void rollback_to(Text name) { or_throw(place_.target().rollback_to(name)); }
+
+ protected:
+  explicit Calls(Place place) : Reads<Place>(std::move(place)) {}
+  using Reads<Place>::place_;
+
+ private:
+  auto apply(const WriteOptions& options, const auto& call) {
+    return or_throw(place_.write(options, call));
+  }
+  // In a Transaction, these calls take no options.
+  void apply_without_ttl(const WriteOptions& options, const auto& call) {
+    if (options.ttl.count() != 0) throw Error(Status::invalid_argument("this call takes no ttl"));
+    apply(options, [&]<typename Target>(Target& on, [[maybe_unused]] auto how) {
+      if constexpr (std::is_same_v<Target, Transaction>) {
+        return call(on);
+      } else {
+        return call(on, how);
+      }
+    });
+  }
+};
+
+}  // namespace document_internal
+}  // namespace ashlar

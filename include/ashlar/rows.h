@@ -1,0 +1,197 @@
+// The ranges and the change feed of ashlar/ashlar.h.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <iterator>
+#include <memory>
+#include <optional>
+#include <ranges>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "ashlar/error.h"
+#include "ashlar/json_conversion.h"
+
+namespace ashlar {
+
+// The rows of a range or query, for one pass with `for` or std::views:
+//
+//   for (const auto& [key, user] : db.find<User>("user:") | std::views::take(10)) …
+//
+// Rows are fetched and converted as the loop reaches them, and an error is thrown from the loop. A
+// reference to a row is valid until the loop advances.
+//
+// Ownership: copies and iterators share the position, and keep the database open.
+// Threads:   one at a time.
+template <typename Row>
+class Rows : public std::ranges::view_base {
+  struct State {
+    State() = default;
+    State(const State&) = delete;
+    State& operator=(const State&) = delete;
+    virtual ~State() = default;
+    virtual bool has_row() const = 0;  // throws the error that has ended the range
+    virtual Row convert() const = 0;
+    virtual void next() = 0;
+    virtual std::string resume_token() const = 0;
+
+    std::shared_ptr<Database> database;  // ends after the range of the derived class
+    std::optional<Row> row;              // once it has been converted
+  };
+
+ public:
+  class Iterator {
+   public:
+    using value_type = Row;
+    using reference = Row&;
+    using pointer = Row*;
+    using difference_type = std::ptrdiff_t;
+    using iterator_category = std::input_iterator_tag;
+
+    Iterator() = default;
+    explicit Iterator(std::shared_ptr<State> state) : state_(std::move(state)) {}
+    Row& operator*() const {
+      if (is_end()) throw Error(Status::invalid_argument("the range has no further row"));
+      return state_->row ? *state_->row : state_->row.emplace(state_->convert());
+    }
+    Row* operator->() const { return &**this; }
+    Iterator& operator++() {
+      if (is_end()) return *this;
+      state_->row.reset();
+      state_->next();
+      return *this;
+    }
+    void operator++(int) { ++*this; }
+    friend bool operator==(const Iterator& a, const Iterator& b) {
+      return a.is_end() == b.is_end();
+    }
+
+   private:
+    bool is_end() const { return state_ == nullptr || !state_->has_row(); }
+
+    std::shared_ptr<State> state_;
+  };
+
+  Rows() = default;
+  // `range` is from `database`, and `convert` makes a Row of each of its elements.
+  template <typename Range, typename Convert>
+  Rows(std::shared_ptr<Database> database, const Range& range, Convert convert) {
+    struct Source final : State {
+      Source(const Range& given, Convert function) : elements(given), make_row(function) {}
+      bool has_row() const override {
+        if (elements.begin() != elements.end()) return true;
+        or_throw(elements.status());
+        return false;
+      }
+      Row convert() const override { return make_row(*elements.begin()); }
+      void next() override { ++elements.begin(); }
+      std::string resume_token() const override {
+        if constexpr (std::is_same_v<Range, DocumentRange>) return elements.resume_token();
+        throw Error(Status::invalid_argument("only the rows of find() have a resume token"));
+      }
+
+      const Range elements;
+      const Convert make_row;
+    };
+    or_throw(range.status());
+    state_ = std::make_shared<Source>(range, convert);
+    state_->database = std::move(database);
+  }
+
+  Iterator begin() const { return Iterator(state_); }
+  Iterator end() const { return {}; }
+  // Whether no row is left.
+  bool empty() const { return begin() == end(); }
+  std::vector<Row> to_vector() const {
+    std::vector<Row> rows;
+    for (Row& row : *this) rows.push_back(std::move(row));
+    return rows;
+  }
+  // For QueryOptions::after: the place after the row that the loop is at, or after its last row.
+  // Ask for a page with QueryOptions::limit, because std::views::take advances one row too far.
+  std::string resume_token() const {
+    if (state_ == nullptr) throw Error(Status::invalid_argument("the range was moved from"));
+    return state_->resume_token();
+  }
+
+ private:
+  std::shared_ptr<State> state_;
+};
+
+// The document that a Change::Kind::kSet has stored.
+template <typename T = Json>
+T document_of(const Change& change) {
+  if (change.kind != Change::Kind::kSet)
+    throw Error(Status::invalid_argument(change.key + ": only a set has a document"));
+  return or_throw(json_internal::value_of<T>(change.key, change.value));
+}
+
+// A ChangeFeed that throws its errors. A loop over it waits for each commit, until interrupt():
+//
+//   for (const ashlar::ChangeSet& commit : db.changes({.prefix = "user:"}))
+//     for (const ashlar::Change& change : commit.changes) …
+//
+// Ownership: it keeps the database open.
+// Threads:   one at a time, except for interrupt().
+class Feed {
+ public:
+  class Iterator {
+   public:
+    using value_type = ChangeSet;
+    using difference_type = std::ptrdiff_t;
+
+    explicit Iterator(Feed* feed) : feed_(feed) {}
+    const ChangeSet& operator*() const { return *fetch(); }
+    // It does not wait yet, so that std::views::take can end.
+    Iterator& operator++() {
+      fetch().reset();
+      return *this;
+    }
+    void operator++(int) { ++*this; }
+    bool operator==(std::default_sentinel_t) const { return !fetch(); }
+
+   private:
+    std::optional<ChangeSet>& fetch() const {
+      if (!commit_) commit_ = feed_->next();
+      return commit_;
+    }
+
+    Feed* feed_;
+    mutable std::optional<ChangeSet> commit_;
+  };
+
+  Feed(std::shared_ptr<Database> database, ChangeFeed feed)
+      : database_(std::move(database)), feed_(std::move(feed)) {}
+
+  // Waits for the next commit; nullopt after interrupt(). It throws kNotFound if the feed is too
+  // far behind: start again from a snapshot.
+  std::optional<ChangeSet> next() { return next(std::chrono::milliseconds::max()); }
+  // It also returns nullopt after `timeout`.
+  std::optional<ChangeSet> next(std::chrono::milliseconds timeout) {
+    auto commit = feed_.next(timeout);
+    if (!commit.ok() && *is_interrupted_) return std::nullopt;
+    return or_throw(std::move(commit));
+  }
+  // Resumes after all that next() has returned or passed over.
+  std::string token() const { return feed_.token(); }
+  void interrupt() {
+    *is_interrupted_ = true;
+    feed_.interrupt();
+  }
+
+  Iterator begin() { return Iterator(this); }
+  std::default_sentinel_t end() const { return {}; }
+
+ private:
+  std::shared_ptr<Database> database_;
+  ChangeFeed feed_;
+  std::unique_ptr<std::atomic<bool>> is_interrupted_ = std::make_unique<std::atomic<bool>>();
+};
+
+}  // namespace ashlar
+
+template <typename Row>
+inline constexpr bool std::ranges::enable_borrowed_range<ashlar::Rows<Row>> = true;

@@ -1,0 +1,361 @@
+// ashlar/ashlar.h, and the conversions that it shares with ashlar/json.h. The suite Documents runs
+// on ASHLAR_TARGET if that is set; bindings/python/tests/test_cpp.py sets it.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cmath>
+#include <cstdlib>
+#include <filesystem>
+#include <sstream>
+#include <thread>
+#include <unordered_map>
+
+#include "ashlar/ashlar.h"
+#include "support/temporary_folder.h"
+
+namespace ashlar::application_header_test {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::ElementsAre;
+using testing::HasSubstr;
+
+struct User {
+  std::string name;
+  int age = 0;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(User, name, age)
+
+struct Item {
+  unsigned count = 0;
+  float weight = 0;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Item, count, weight)
+
+struct Order {
+  std::vector<Item> items;
+  Time at;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Order, items, at)
+
+// The text of the Error that `call` throws.
+std::string error_of(const auto& call) {
+  try {
+    call();
+  } catch (const Error& error) {
+    EXPECT_EQ(error.status().to_string(), error.what());
+    return error.what();
+  }
+  return "no error";
+}
+#define EXPECT_ERROR(call, text) EXPECT_THAT(error_of([&] { call; }), HasSubstr(text))
+
+class Documents : public testing::Test {
+ protected:
+  Documents() { db.del_range("", ""); }
+  ~Documents() override { EXPECT_THAT(scope.warnings(), testing::IsEmpty()); }
+
+  void add_users(int count) {
+    DbBatch batch;
+    for (int age = 0; age < count; ++age) batch.set(make_key("user", age), User{"U", age});
+    db.write(batch);
+  }
+  std::string take_warning() {
+    const auto warnings = std::exchange(scope.warnings(), {});
+    return warnings.size() == 1 ? warnings[0].text() : std::to_string(warnings.size());
+  }
+
+  TemporaryFolder folder;
+  const char* const given = std::getenv("ASHLAR_TARGET");
+  const std::string target = given != nullptr ? given : folder / "db";
+  Db db = connect(target);
+  WarningScope scope{Dialect::kCpp};
+};
+
+TEST_F(Documents, TheFirstProgramWorks) {
+  db.set("user:1", {{"name", "Alice"}, {"age", 30}});
+  EXPECT_EQ(db.get("user:1"), Json::parse(R"({"name": "Alice", "age": 30})"));
+  EXPECT_EQ(db.get<User>("user:1").value_or(User{}).age, 30);
+  EXPECT_FALSE(db.insert("user:1", 0));
+  db.del("user:1");
+  EXPECT_FALSE(db.exists("user:1"));
+  EXPECT_FALSE(db.get("user:1").has_value());
+  EXPECT_TRUE(db.insert("user:2", User{"Bob", 41}));
+  EXPECT_THAT(db.keys("user:").to_vector(), ElementsAre("user:2"));
+
+  db.begin_transaction();
+  db.set("balance", 100);
+  db.set("pending", 0);
+  db.commit();
+  EXPECT_THAT(db.get_many<int>({"balance", "pending", "none"}), ElementsAre(100, 0, std::nullopt));
+
+  db.set("session", {}, {.ttl = 1h});
+  EXPECT_EQ(db.get("session"), Json::object());
+  for (const auto& [key, user] : db.range<User>("user:1", "user:999")) EXPECT_EQ(user.name, "Bob");
+  EXPECT_FALSE(db.transact([](auto& tx) {
+    tx.set("a", 1, {.ttl = 1h});
+    return tx.exists("b");
+  }));
+  EXPECT_GT(db.ttl("a"), 59min);
+}
+
+TEST_F(Documents, RowsStreamThroughViews) {
+  add_users(1000);
+  db.set(make_key("user", 900), "not a user");
+  const auto users = db.prefix<User>("user:");
+  std::vector<int> ages;
+  const auto age_of = [](const Keyed<User>& row) { return row.value.age; };
+  const auto is_odd = [](int age) { return age % 2 == 1; };
+  for (const int age :
+       users | std::views::transform(age_of) | std::views::filter(is_odd) | std::views::take(2))
+    ages.push_back(age);
+  EXPECT_THAT(ages, ElementsAre(1, 3));
+
+  int last = 0;
+  EXPECT_ERROR(for (const auto& row : users) last = row.value.age, "user:@c900");
+  EXPECT_EQ(last, 899);
+  EXPECT_ERROR(db.find("user:", "age >"), "invalid argument");
+  EXPECT_ERROR(*db.keys("none").begin(), "no further row");
+}
+
+TEST_F(Documents, APageContinuesAfterItsToken) {
+  add_users(5);
+  const auto page = db.find<User>("user:", {}, {.sort = {descending("age")}, .limit = 2});
+  EXPECT_EQ(page.to_vector().size(), 2U);
+  const QueryOptions next{.sort = {descending("age")}, .after = page.resume_token()};
+  EXPECT_EQ(db.find<User>("user:", {}, next).begin()->value.age, 2);
+}
+
+TEST_F(Documents, RowsAndTransactionsKeepTheDatabaseOpen) {
+  add_users(3000);
+  const auto rows = db.keys("user:");
+  const DbSnapshot snapshot = db.snapshot();
+  Tx tx = db.begin();
+  EXPECT_ERROR(db.close(), "busy");
+  db = Db();
+  EXPECT_ERROR(db.get("k"), "closed");
+  tx.set("k", 1);
+  tx.commit();
+  EXPECT_EQ(std::ranges::distance(rows), 3000);
+  EXPECT_EQ(snapshot.count(), 3000U);
+  EXPECT_EQ(connect(target).get("k"), 1);
+}
+
+TEST_F(Documents, AnExceptionRollsBackAndAConflictRetries) {
+  const auto fails = [](Tx& tx) {
+    tx.set("a", 1);
+    tx.patch("absent", {{"x", 1}});
+  };
+  EXPECT_ERROR(db.transact(fails), "not found");
+  const auto returns_error = [](Tx& tx) {
+    tx.set("a", 1);
+    return Status::aborted("no");
+  };
+  EXPECT_ERROR(static_cast<void>(db.transact(returns_error)), "aborted: no");
+  EXPECT_FALSE(db.exists("a"));
+
+  const auto count = [&] {
+    for (int round = 0; round < 20; ++round)
+      db.transact([](Tx& tx) { tx.set("n", tx.get<int>("n").value_or(0) + 1); });
+  };
+  std::thread other(count);
+  count();
+  other.join();
+  EXPECT_EQ(db.get("n"), 40);
+}
+
+TEST_F(Documents, AnOptionThatHasNoEffectIsNamed) {
+  Tx tx = db.begin();
+  tx.set("a", 1, {.durability = Durability::kDisk});
+  EXPECT_THAT(take_warning(), HasSubstr("durability"));
+  const Snapshot snapshot = db.database().snapshot();
+  EXPECT_ERROR(tx.keys("", {.snapshot = &snapshot}), "no snapshot");
+  EXPECT_ERROR(db.del("a", {.ttl = 1h}), "no ttl");
+}
+
+TEST_F(Documents, AFeedContinuesASnapshot) {
+  db.set("user:1", User{"Alice", 30});
+  const DbSnapshot snapshot = db.snapshot();
+  Feed feed = snapshot.changes("user:");
+  db.patch("user:1", {{"$inc", {{"age", 1}}}});
+  EXPECT_EQ(snapshot.find_one<User>("user:").value_or(Keyed<User>{}).value.age, 30);
+  std::vector<int> ages;
+  for (const ChangeSet& commit : feed | std::views::take(1))
+    ages.push_back(document_of<User>(commit.changes.at(0)).age);
+  EXPECT_THAT(ages, ElementsAre(31));
+  EXPECT_FALSE(feed.next(1ms).has_value());
+  feed.interrupt();
+  EXPECT_TRUE(feed.begin() == feed.end());
+}
+
+TEST_F(Documents, CompareAndSetComparesValues) {
+  or_throw(db.database().set("k", R"({"name": "Al", "age": 3.0})"));
+  EXPECT_FALSE(db.compare_and_set("k", User{"Al", 4}, 0));
+  EXPECT_FALSE(db.compare_and_set("k", std::nullopt, 0));
+  EXPECT_TRUE(db.compare_and_set("k", db.get<User>("k"), {{"a", 1}}));
+  EXPECT_TRUE(db.compare_and_set("k", {{"a", 1}}, std::nullopt));
+  EXPECT_TRUE(db.compare_and_set("k", db.get("k"), nullptr));
+  EXPECT_EQ(db.get("k"), Json());
+}
+
+TEST_F(Documents, AWriteRefusesANullFilter) {
+  add_users(3);
+  Json request = {{"other", 1}};
+  nlohmann::json unordered;
+  EXPECT_ERROR(db.delete_where("user:", request["filter"]), "is null");
+  EXPECT_ERROR(db.delete_where("user:", unordered["filter"]), "is null");
+  EXPECT_ERROR(db.delete_where("user:", request.value("text", "")), "empty text");
+  EXPECT_ERROR(db.delete_where("user:", {"age", 1}), "must be an object");
+  EXPECT_ERROR(db.delete_where_in_batches("user:", request["filter"]), "is null");
+  EXPECT_ERROR(db.update_where("user:", request["filter"], {{"age", 0}}), "is null");
+  EXPECT_ERROR(db.begin().update_one("user:", request["filter"], {{"age", 0}}), "is null");
+  EXPECT_ERROR(db.patch(make_key("user", 1), request["patch"]), "is null");
+  EXPECT_EQ(db.count_where("user:", request["filter"]), 3U);
+  EXPECT_EQ(db.delete_where("user:", {{"age", 1}}), 1U);
+  EXPECT_EQ(db.delete_where("user:", {}), 2U);
+}
+
+TEST_F(Documents, JsonHeaderWarnsOfANullFilter) {
+  add_users(3);
+  JsonDatabase old(db.database());
+  const Json filter = {{"age", 1}};
+  EXPECT_EQ(old.delete_where("user:", {filter}).value(), 1U);
+  EXPECT_EQ(old.update_where("user:", {}, {{"age", 0}}).value(), 2U);
+  EXPECT_EQ(old.count_where("user:", Json()).value(), 2U);
+  EXPECT_EQ(take_warning(), "0");
+  EXPECT_EQ(old.delete_where("user:", Json()).value(), 2U);
+  EXPECT_THAT(take_warning(), HasSubstr("is null"));
+}
+
+TEST_F(Documents, ANumberThatJsonLacksIsRefusedOrWarnedOf) {
+  const Order order{{{1, 1}, {1, NAN}}, {}};
+  EXPECT_ERROR(db.set("k", order), "$.items[1].weight");
+  EXPECT_ERROR(db.add("k", {{"x", INFINITY}}), "$.x");
+  EXPECT_ERROR(db.patch("k", {{"x", NAN}}, {.upsert = true}), "$.x");
+  EXPECT_ERROR(db.delete_where("k", {{"x", NAN}}), "$.x");
+  EXPECT_ERROR(DbBatch().set("k", Json::parse("{", nullptr, false)), "failed parse");
+  EXPECT_EQ(db.count(), 0U);
+
+  JsonDatabase old(db.database());
+  EXPECT_TRUE(old.set("k", order).ok());
+  EXPECT_THAT(take_warning(), HasSubstr("$.items[1].weight"));
+  EXPECT_TRUE(old.transact([](JsonTransaction& tx) { return tx.set("k", {{"x", NAN}}); }).ok());
+  EXPECT_THAT(take_warning(), HasSubstr("$.x"));
+}
+
+TEST_F(Documents, ANumberThatDoesNotFitItsMemberIsAnError) {
+  for (const Json& age : Json{5'000'000'000, -5'000'000'000, 19.99, -0.5, UINT64_MAX}) {
+    db.set("k", {{"name", "A"}, {"age", age}});
+    EXPECT_ERROR(db.get<User>("k"), "k: the number at $.age");
+    EXPECT_ERROR(db.find<User>("k").to_vector(), "$.age");
+    EXPECT_THAT(get_json<User>(db.database(), "k").status().message(), HasSubstr("$.age"));
+  }
+  db.set("k",
+         Json::parse(R"({"items": [{"count": -1, "weight": 0}], "at": "2026-05-04T07:00:00Z"})"));
+  EXPECT_ERROR(db.get<Order>("k"), "$.items[0].count");
+  db.set("k", {{"count", 1}, {"weight", 1e300}});
+  EXPECT_ERROR(db.get<Item>("k"), "$.weight");
+  db.set("k", 300);
+  EXPECT_ERROR(db.get<uint8_t>("k"), "the number at $ ");
+  db.set("k", -1);
+  EXPECT_ERROR(db.get<uint64_t>("k"), "the number at $ ");
+}
+
+// Writes a member that it does not read.
+struct Versioned {
+  friend void to_json(nlohmann::json& json, const Versioned& /*value*/) { json["version"] = 1; }
+  friend void from_json(const nlohmann::json& /*json*/, Versioned& /*value*/) {}
+};
+
+TEST_F(Documents, ANumberThatFitsIsNoError) {
+  db.set("k", {{"count", 1e3}, {"weight", 19.99}, {"unknown", 5'000'000'000}});
+  EXPECT_EQ(db.get<Item>("k").value_or(Item{}).count, 1000U);
+  db.set("k", {{"version", 257}});
+  EXPECT_TRUE(db.get<Versioned>("k").has_value());
+  std::unordered_map<int, int> reordered;
+  for (int key = 0; key < 100; ++key) reordered[256 * key] = key;
+  db.set("k", reordered);
+  EXPECT_EQ(db.get<decltype(reordered)>("k"), reordered);
+}
+
+TEST_F(Documents, TimesAreStoredInTheCommonForm) {
+  const Time noon = std::chrono::sys_days(std::chrono::year(2026) / 5 / 4) + 12h + 1500us;
+  db.set("order:1", Order{{}, noon});
+  db.set("order:2", {{"items", Json::array()}, {"at", noon + 1h}});
+  EXPECT_EQ(db.get_path("order:1", "at"), "2026-05-04T12:00:00.001Z");
+  const auto later = db.find<Order>("order:", {{"at", {{"$gt", noon}}}}).to_vector();
+  ASSERT_EQ(later.size(), 1U);
+  EXPECT_EQ(later[0].value.at - noon, 1h);
+
+  db.patch("order:1", {{"at", "2026-05-04 12:00"}});
+  EXPECT_ERROR(db.get<Order>("order:1"), "is not a time");
+  db.expire("order:1", std::chrono::system_clock::now() + 1h);
+  EXPECT_GT(db.ttl("order:1"), 59min);
+}
+
+TEST(Times, AreLimitedToWhatSortsAsText) {
+  EXPECT_EQ(Time(std::chrono::sys_seconds::max()).to_string(), "9999-12-31T23:59:59.999Z");
+  EXPECT_EQ((Time() - std::chrono::hours::max()).to_string(), "0001-01-01T00:00:00.000Z");
+  EXPECT_EQ(Time(std::chrono::system_clock::time_point(-1us)).to_string(),
+            "1969-12-31T23:59:59.999Z");
+  EXPECT_GT(std::chrono::system_clock::time_point(Time::max()), std::chrono::system_clock::now());
+  EXPECT_EQ(Time::parse("1970-01-01T02:00:00.000999+02:00").value(), Time());
+  EXPECT_FALSE(Time::parse("1970-01-01T00:00:00").ok());
+  EXPECT_FALSE(Time::parse("1970-01-01T00:61:00Z").ok());
+}
+
+TEST(KeyParts, SplitIntoTheTypesAskedFor) {
+  const std::string key = make_key("a:b", -300, std::chrono::sys_seconds(), UINT64_MAX);
+  EXPECT_EQ(key, "a%3ab:@X699:@19700101T000000.000Z:@t18446744073709551615");
+  EXPECT_EQ((split_key<std::string, int, Time, uint64_t>(key)),
+            std::tuple("a:b", -300, Time(), UINT64_MAX));
+  EXPECT_ERROR((split_key<std::string, int8_t, Time, uint64_t>(key)), "does not fit");
+  EXPECT_ERROR((split_key<int, int, Time, uint64_t>(key)), "does not fit");
+  EXPECT_ERROR(split_key<std::string>(key), "has 4 parts");
+  for (const char* other :
+       {"@", "@a07", "@b7", "@Z9", "a%", "a%3A", "%41", "@u100000000000000000000"})
+    EXPECT_ERROR(split_key(other), "made from parts");
+}
+
+TEST(Handles, CloseReleasesTheFolder) {
+  const TemporaryFolder folder;
+  const std::filesystem::path path = folder / "db";
+  Db db = open(path);
+  db.create_index("by_name", {.fields = {"name"}, .unique = true});
+  Tx ended = db.begin();
+  ended.set("a", User{"Al", 1});
+  ended.commit();
+  EXPECT_ERROR(open(path), "busy");
+  db.close();
+  db.close();
+  EXPECT_ERROR(ended.set("b", 1), "has ended");
+  try {
+    open(path).set("b", User{"Al", 2});
+    ADD_FAILURE();
+  } catch (const Error& error) {
+    EXPECT_EQ(error.code(), StatusCode::kDuplicate);
+    EXPECT_EQ(error.index(), "by_name");
+  }
+}
+
+TEST(Arguments, TextThatCannotBeReadThrows) {
+  const TemporaryFolder folder;
+  const auto db = Database::open(folder / "db").value();
+  const char* const null = std::getenv("ASHLAR_NO_SUCH_VARIABLE");
+  const std::string other = "Alice";
+  EXPECT_ERROR(static_cast<void>(db->delete_where("", null)), "null pointer");
+  EXPECT_ERROR(static_cast<void>(db->set("k", {"name", other.c_str()})), "is not text");
+  EXPECT_ERROR(static_cast<void>(db->set("k", {"age", other.size()})), "is not text");
+  ASSERT_TRUE(db->set({"k\0", 2}, {other.begin(), other.begin() + 2}).ok());
+  const auto keys = std::views::iota(1, 3) | std::views::transform([](int size) {
+                      return std::string("k\0", static_cast<std::size_t>(size));
+                    });
+  EXPECT_THAT(db->get_many(keys).value(), ElementsAre(std::nullopt, "Al"));
+
+  std::ostringstream out;
+  out << Status::busy("now") << ", " << StatusCode::kTooLarge << ", " << IndexState::kReady;
+  EXPECT_EQ(out.str(), "busy: now, too large, ready");
+}
+
+}  // namespace
+}  // namespace ashlar::application_header_test
