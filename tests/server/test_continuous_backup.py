@@ -42,6 +42,18 @@ def test_a_period_within_one_second_is_listed_exactly(start_server, follow, tmp_
         assert restore(follower.folder, tmp_path / "new", "--to", moment) == ""
 
 
+def test_a_restore_ends_between_two_writes_in_a_row(server, client, follow, tmp_path):
+    follower = follow(server.dir, "--follow").catch_up()
+    moments = []
+    for count in range(1, 5):
+        moments.append(f"@{time.time():.6f}")
+        assert client("INCR", "n") == count
+    follower.catch_up()
+    for count, moment in enumerate(moments):
+        restore(follower.folder, tmp_path / "new", "--to", moment)
+        assert int(ashlar(tmp_path / "new", "get", "n", code=None).stdout or 0) == count
+
+
 def test_a_flush_of_all_types_is_undone(start_server, follow, tmp_path):
     port = AdminPort(free_port())
     server = start_server("--admin-port", port.port)
@@ -218,7 +230,7 @@ def test_a_cluster_is_backed_up_on_a_schedule(make_cluster, tmp_path, is_shared)
         lines = [schedule.stdout.readline() for _ in range(4)]
         schedule.terminate()
     assert all(line.endswith("3 shards\n") for line in lines)
-    ashlar(url, "backup", *upload, "--keep", 2)
+    assert "warning" not in ashlar(url, "backup", *upload, "--keep", 2).stderr
     assert [cut["complete"] for cut in listed("id", *folders)] == [True, True]
     assert sum(len(list(pathlib.Path(each).glob("*/*/BACKUP"))) for each in folders) == 6
     assert all(metrics_in(node.dir / ".backup.prom")["timestamp_seconds"] for node in cluster.nodes)

@@ -93,6 +93,14 @@ Result<Moment> parse_moment(std::string_view text, Moment now, std::string* warn
                                        : std::string(text.substr(is_since_1970 ? 1 : 0));
   if (!is_duration(duration) || (is_past && parse_count(duration).ok())) return no_moment(text);
   ASHLAR_TRY_ASSIGN(const std::chrono::milliseconds time, parse_duration(duration));
+  // A duration is rounded to milliseconds, which could move the moment past a commit.
+  static const RE2 kUnixTime(R"(@(\d{1,10})\.(\d{1,9})\d*)");
+  int64_t whole = 0;
+  if (std::string fraction; RE2::FullMatch(std::string(text), kUnixTime, &whole, &fraction)) {
+    fraction.resize(9, '0');
+    return Moment(std::chrono::seconds(whole) +
+                  std::chrono::nanoseconds(parse_integer(fraction).value_or(0)));
+  }
   return is_past ? now - time : (is_since_1970 ? Moment() : now) + time;
 }
 

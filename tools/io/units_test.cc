@@ -38,6 +38,8 @@ TEST(Units, DurationsHaveUnitsAndAddUp) {
 TEST(Units, MomentsAreRelativeOrDatesOrSecondsSince1970) {
   const auto now = std::chrono::system_clock::time_point(seconds(1000));
   EXPECT_EQ(*parse_moment("10m", now), now + seconds(600));
+  EXPECT_EQ(parse_moment("@1700000000.000999", now)->time_since_epoch(),
+            std::chrono::microseconds(1'700'000'000'000'999));
   EXPECT_EQ(*parse_moment("@1700000000", now),
             std::chrono::system_clock::time_point(seconds(1700000000)));
   const sys_days day = std::chrono::year(2030) / 1 / 31;

@@ -56,15 +56,13 @@ CommitPipeline::CommitPipeline(const Parts& parts, Hooks hooks)
 
 void CommitPipeline::attach_log(const LogRetention& log) {
   log_ = log.writer();
-  is_archived_ = log.is_archived();
 }
 
 [[gnu::always_inline]] inline Status CommitPipeline::seal(Commit* commit) const {
   // A point-in-time restore tells commits apart by their time, and a clock tick is too coarse for
-  // that.
-  const uint64_t now_us = is_archived_ ? context_.env.wall_clock_us() : context_.env.last_tick_us();
-  commit->seal(now_us);
-  if (!is_shared_) ASHLAR_TRY(lock_lease_.check(now_us));
+  // that. A backup's follower may begin to copy the WAL before the engine learns of it.
+  commit->seal(context_.env.wall_clock_us());
+  if (!is_shared_) ASHLAR_TRY(lock_lease_.check(context_.env.last_tick_us()));
   const std::size_t bytes = commit->bytes().size() + commit->count() * kMemtableBytesPerRecord;
   return bytes <= commit_limit_ ? Status() : judge_large_commit(*commit, bytes, commit_limit_);
 }

@@ -199,7 +199,6 @@ class CommitPipeline {
   const std::size_t commit_limit_;
   const Hooks hooks_;
   LogWriter* log_ = nullptr;  // null in a read-only database
-  bool is_archived_ = false;
   const bool is_shared_;
   mutable LockLease lock_lease_;
 
