@@ -49,8 +49,10 @@ void Connection::on_readable() {
   // Shared, so that an idle connection has no buffer.
   thread_local std::vector<char> buffer(kReadBytes);
   const std::optional<net::Socket::Received> received = socket_.read(buffer);
-  if (!received) return abort();
-  if (received->has_ended) {
+  if (!received) {
+    has_input_ended_ = true;
+    lose_output();
+  } else if (received->has_ended) {
     if (received->was_tls) {
       context_.report_handshake(client_->record->address, "this port does not use TLS");
     }
@@ -166,6 +168,7 @@ void Connection::advance() {
     return abort();
   }
   flush();
+  if (has_lost_output_ && has_input_ended_ && !input_.has_unparsed() && only_reads()) abort();
   if (is_closed_) return;
   if (!is_away_ && has_work()) {
     if (is_paused()) {
@@ -270,17 +273,41 @@ bool Connection::take_requests() {
         .error(write_error({ErrorKind::kProtocol, input_.error()}));
     client.is_closing = true;
   }
+  if (has_lost_output_ && only_reads() && !client.is_in_multi() && client.transaction == nullptr)
+    client.requests.clear();
   return client.has_request();
+}
+
+// Of the requests that were taken last.
+bool Connection::only_reads() const {
+  return std::ranges::all_of(client_->requests, [](const Request& request) {
+    return request.command != nullptr && request.command->has(kRead) &&
+           !request.command->has(kWrite | kScript);
+  });
+}
+
+// The client has closed or reset its connection. What it has sent before still runs, whether or not
+// a reply has met the closed socket first. Another node cancels its requests in this way.
+void Connection::lose_output() {
+  if (is_peer_) return abort();
+  has_lost_output_ = true;
+  output_.clear();
+  note_hang_up();
+  context_.server.clients.remove(client_->id);
 }
 
 void Connection::flush() {
   std::string* const replies = is_away_ ? nullptr : &client_->output;
+  if (has_lost_output_) {
+    if (replies != nullptr) replies->clear();
+    return output_.clear();
+  }
   if (awaits_writable_) {
     if (replies != nullptr) output_.add(replies);
     return;
   }
   const std::size_t before = output_.sent_bytes();
-  if (!output_.send(socket_, replies)) return abort();
+  if (!output_.send(socket_, replies)) return lose_output();
   if (const std::size_t sent = output_.sent_bytes() - before; sent > 0) {
     context_.server.counters.output_bytes.fetch_add(sent, std::memory_order_relaxed);
   }

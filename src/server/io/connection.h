@@ -77,6 +77,8 @@ class Connection final : public net::SocketEvents, public std::enable_shared_fro
   // Whether another thread holds the client or one of its parts.
   bool is_busy() const { return is_away_ || (split_ != nullptr && split_->has_parts_away()); }
   bool take_requests();
+  bool only_reads() const;
+  void lose_output();
   bool has_work() const;
   bool is_paused() const;
   void flush();
@@ -121,6 +123,7 @@ class Connection final : public net::SocketEvents, public std::enable_shared_fro
   bool has_stall_timer_ = false;
   bool is_stalled_ = false;  // it has not read its replies for a while
   bool has_input_ended_ = false;
+  bool has_lost_output_ = false;  // replies are discarded
   bool is_stopping_ = false;
   bool is_lingering_ = false;
   bool is_closed_ = false;
