@@ -14,7 +14,7 @@ enum class StatusSubcode : unsigned char {
   kPasswordRequired,      // the server wants a password, and the client has none
   kUntaggedError,         // the server has answered ERR without naming a kind
   kUnreachable,           // a server or a folder's holder is gone, and the call had no effect
-  kReplyLost,             // a folder's holder ended after it was sent the call
+  kReplyLost,             // a folder's holder or a server ended after it was sent the call
 };
 
 }  // namespace ashlar

@@ -238,6 +238,14 @@ Result<std::vector<Reply>> Link::exchange(std::vector<Request> requests, Scope s
     note("warning: the server may still carry out the interrupted write");
   }
   ASHLAR_TRY(without_effect(replies.status()));
+  if (!is_gateway_ && !is_cluster() &&  // these answer TRYAGAIN when they stop
+      std::ranges::count(*replies, client::ErrorKind::kAborted, client::error_kind) > 0) {
+    // Only a stop aborts a read outside a transaction. Inside one, a stop also ends the connection.
+    if (!is_inside && !has_write(requests))
+      return unreachable(settings_.url.place() + " is stopping");
+    if (is_inside && transaction_)
+      ASHLAR_TRY(run_in(*transaction_, {{long_read({"PING"})}}).status());
+  }
   if (selected_ != database()) {
     ASHLAR_TRY(status_of(replies->front()));
     replies->erase(replies->begin());

@@ -107,7 +107,8 @@ Result<VerifyReport> verify(Link& link) {
 }
 
 Status compact(Link& link) {
-  ASHLAR_TRY(link.call(long_write({"ASH.COMPACT"})).status());
+  ASHLAR_TRY(link.check_writable());
+  ASHLAR_TRY(link.call(long_read({"ASH.COMPACT"})).status());  // it is safe to repeat
   note_if_one_node(link);
   return {};
 }

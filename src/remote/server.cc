@@ -150,6 +150,12 @@ Result<Answer> Server::run(const Call& call) {
   return with_link([&](const std::shared_ptr<Link>& link) -> Result<Answer> {
     Result<Answer> answer = run_on(*link, call);
     if (answer.ok()) ASHLAR_TRY(make_durable(*link, call.write.durability));
+    // With time left the server has not fallen silent, so another attempt may get an answer.
+    if (changes_indexes(call.method) && answer.status().is(StatusCode::kUncertain) &&
+        WaitLimit::left().count() > 0 && !CallScope::is_interrupted()) {
+      return Status(StatusCode::kUncertain, StatusSubcode::kReplyLost,
+                    std::string(answer.status().message()));
+    }
     return answer;
   });
 }
