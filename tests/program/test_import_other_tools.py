@@ -39,11 +39,13 @@ def test_an_sql_dump_gets_the_command_for_its_database(ashlar, dump, client):
 ])
 def test_a_pandas_table_gets_a_command_that_gives_its_rows(ashlar, table):
     warning = warnings(load(ashlar, json.dumps(table)))
-    assert 'orient="records"' in warning
+    assert 'orient="table"' in warning
     assert len(stored(ashlar)) == (1 if "data" in table else 2)
     rows = subprocess.check_output(["jq", warning.split("'")[1], ashlar.folder / "input"])
     assert not warnings(ashlar.run("rows", "import", "-", stdin=rows))
-    assert list(stored(ashlar, "rows").values()) == TOOLS
+    index = table.get("index", range(3)) if "data" in table else table["name"]
+    assert list(stored(ashlar, "rows").values()) == [
+        {"index": row, **tool} for row, tool in zip(index, TOOLS)]
 
 
 def test_a_pandas_table_with_a_schema_gives_its_rows(ashlar):

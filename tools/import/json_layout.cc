@@ -115,9 +115,12 @@ void warn_of_data_frame(std::string_view object, const OnNote& on_note) {
   if (!is_split && !holds_columns(object)) return;
   on_note(fmt::format(
       "warning: the file looks like a pandas table with orient=\"{}\", whose rows do not become "
-      "documents; write it with orient=\"records\", or type: jq '{}' FILE | ashlar DB import -",
+      "documents; write it with to_json(FILE, orient=\"table\", double_precision=15, "
+      "date_unit=\"us\"), or with jq 1.7 or later type: jq '{}' FILE | ashlar DB import -",
       is_split ? "split" : "columns",
-      is_split ? "[.columns] + .data" : "(first(.[]) | keys_unsorted[]) as $i|map_values(.[$i])"));
+      !is_split ? "(first(.[]) | keys_unsorted[]) as $i | {index: $i} + map_values(.[$i])"
+                : "range(.data | length) as $i | {index: (.index[$i] // $i)} + "
+                  "([.columns, .data[$i]] | transpose | map({\"\\(.[0])\": .[1]}) | add)"));
 }
 
 void choose_array(const SingleObject& object, bool is_line, const OnNote& on_note,

@@ -86,14 +86,18 @@ std::string_view sql_dump_advice(std::string_view sample) {
   };
   if (sample.find(";\n") == sample.npos && sample.find(";\r") == sample.npos) return {};
   for (sample = after_white_space(sample);; sample = after_first_line(sample)) {
-    if (starts({"-- PostgreSQL database"})) return "restore it, and type: psql DATABASE --csv -c";
-    if (starts({"-- MySQL dump", "-- MariaDB dump", "-- phpMyAdmin", "/*!", "/*M!"}))
-      return "restore it, and type: mysql DATABASE --batch -e";
+    if (starts({"-- PostgreSQL database"}))
+      return "restore it, and type: psql DATABASE -XAt -c 'select to_jsonb(t.*) from TABLE t'";
+    if (starts({"-- MySQL dump", "-- MariaDB dump", "-- phpMyAdmin", "/*!", "/*M!"})) {
+      return "restore it, and type: mysql DATABASE -NBr --default-character-set=utf8mb4 -e "
+             "\"select json_object('COLUMN', COLUMN, ...) from TABLE\"";
+    }
     if (!starts({"--", "/*", "SET ", "USE "})) break;
   }
   const bool is_sql = starts({"PRAGMA ", "BEGIN;", "BEGIN TRANSACTION;", "START TRANSACTION;",
                               "CREATE TABLE ", "CREATE DATABASE ", "DROP TABLE ", "INSERT INTO "});
-  return is_sql ? "for SQLite, type: sqlite3 -json :memory: '.read FILE'" : "";
+  if (!is_sql) return {};
+  return "for SQLite, type: sqlite3 -json :memory: '.read FILE' 'select * from TABLE'";
 }
 
 // A title or a column name may start with a bracket too: [Draft], [2024] Sales.
@@ -166,7 +170,7 @@ Status complete_options(TextInput& input, const OnNote& on_note, SourceOptions* 
   ASHLAR_TRY_ASSIGN(options->format, guess_format(input));
   if (const auto advice = sql_dump_advice(input.buffer().view()); !advice.empty()) {
     on_note("warning: the file looks like an SQL dump, which import does not run; " +
-            std::string(advice) + " 'select * from TABLE' | ashlar DB import -");
+            std::string(advice) + " | ashlar DB import -");
   }
   return options->format == SourceFormat::kJson ? find_json_layout(input, on_note, options)
                                                 : Status();
