@@ -1,12 +1,17 @@
 // Scheduled backups of a cluster, whose nodes write and prune them.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <filesystem>
+#include <set>
 #include <system_error>
+#include <vector>
 
 #include "base/json_object.h"
 #include "base/try.h"
+#include "care/backup_index.h"
 #include "care/commit_log.h"
+#include "care/cut_marks.h"
 #include "remote/link.h"
 #include "tools/backup/backup_loop.h"
 #include "tools/io/units.h"
@@ -37,6 +42,33 @@ Status check_backup_folder(remote::Link& link, const std::string& folder) {
                   used));
 }
 
+// Warns of the shards in the reply to ASH.CLUSTER BACKUP whose new backup is not in the folder.
+// `earlier` has the folder's marks from before: nodes with folders of their own use equal numbers.
+void warn_of_missing_shards(Env& env, const std::string& folder, const MarkedCuts& earlier,
+                            const remote::Reply& shards, BackupLoop* loop) {
+  std::set<std::string> old_paths;
+  for (const auto& [cut, backups] : earlier) {
+    for (const auto& [slot, old] : backups) old_paths.insert(backup_path(old.path(), old.number));
+  }
+  std::vector<std::string> missing;
+  for (const remote::Reply& shard : shards.items) {
+    const remote::Reply* const node = shard.find("node");
+    const remote::Reply* const written = shard.find("folder");
+    const remote::Reply* const number = shard.find("number");
+    if (node == nullptr || written == nullptr || number == nullptr) continue;
+    const std::string name = std::filesystem::path(written->text).filename();
+    const std::string path =
+        backup_path(join_path(folder, name), static_cast<uint64_t>(number->number));
+    if (old_paths.contains(path) || !env.is_name_taken(path))
+      missing.push_back(fmt::format("{} on {}", written->text, node->text));
+  }
+  if (missing.empty()) return;
+  loop->note(fmt::format(
+      "warning: {} lacks {} of the backup's {} shards, so an upload of it cannot be restored. Give "
+      "all nodes one shared --backup-dir, or also copy {}",
+      folder, missing.size(), shards.items.size(), fmt::join(missing, ", ")));
+}
+
 Status back_up_once(Env& env, const Target& cluster, const BackupPlan& plan, BackupLoop* loop) {
   ASHLAR_TRY_ASSIGN(const auto link, remote::Link::open(cluster));
   if (!link->is_cluster() && !link->is_gateway()) {
@@ -45,9 +77,14 @@ Status back_up_once(Env& env, const Target& cluster, const BackupPlan& plan, Bac
         "DB backup FOLDER' on the server's host");
   }
   if (!plan.folder.empty()) ASHLAR_TRY(check_backup_folder(*link, plan.folder));
+  MarkedCuts earlier;
+  // The nodes may not have made the folder yet.
+  if (!plan.folder.empty()) static_cast<void>(read_marks(env, plan.folder, &earlier).ok());
   const uint64_t begun_us = env.wall_clock_us();
   ASHLAR_TRY_ASSIGN(const remote::Reply shards,
                     link->call(remote::long_write(backup_request(plan))));
+  if (!plan.after.empty() && !plan.folder.empty())
+    warn_of_missing_shards(env, plan.folder, earlier, shards, loop);
   loop->note_any_change();
   loop->note_progress(begun_us);
   JsonObject json;

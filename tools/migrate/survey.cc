@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <sstream>
 #include <utility>
@@ -169,6 +170,28 @@ Result<Survey> survey_redis_cluster(const client::Url& url,
   return survey;
 }
 
+// The databases 1 to 15 of a cluster can be read only through a gateway.
+Status find_gateway_databases(const std::vector<client::Url>& leaders,
+                              const client::ConnectionOptions& options, const OnNote& on_note,
+                              LeftOut* left_out) {
+  std::map<int, uint64_t> keys;
+  bool is_known = true;
+  for (const client::Url& leader : leaders) {
+    ASHLAR_TRY_ASSIGN(const auto connection, client::Connection::open(leader, options));
+    ASHLAR_TRY_ASSIGN(const Reply info, connection->call({"INFO", "databases"}));
+    is_known = is_known && info.text.starts_with("# Databases");
+    for (const KeySpace& space : listed_databases(info.text, leader)) {
+      if (space.url.database != 0) keys[space.url.database] += space.keys;
+    }
+  }
+  for (const auto& [database, count] : keys) {
+    left_out->add_keys("keys that only a gateway's URL can reach",
+                       fmt::format("database {}", database), count);
+  }
+  if (!is_known) on_note(kUnknownDatabasesNote);
+  return {};
+}
+
 // One SCAN covers all shards, also while they move or split. In release 0.2.0 it does so without
 // the option ALLSHARDS, which is a syntax error there.
 Result<Survey> survey_ashlar_cluster(client::Connection& connection, const client::Url& url,
@@ -177,6 +200,8 @@ Result<Survey> survey_ashlar_cluster(client::Connection& connection, const clien
   ASHLAR_TRY_ASSIGN(const ClusterLayout layout, read_slot_owners(connection, url));
   ASHLAR_TRY_ASSIGN(const Survey leaders,
                     survey_servers(layout.masters, options, on_note, left_out));
+  if (!url.names_database)
+    ASHLAR_TRY(find_gateway_databases(layout.masters, options, on_note, left_out));
   KeySpace whole{.url = url, .lists_foreign_keys = true};
   for (const KeySpace& space : leaders.key_spaces) whole.keys += space.keys;
   ASHLAR_TRY_ASSIGN(const Reply tried, connection.call({"SCAN", "0", "COUNT", "1", "ALLSHARDS"}));

@@ -13,6 +13,10 @@
 
 namespace ashlar::tools::migrate {
 
+// For a cluster's node that lacks INFO databases, as those up to release 0.5.0 do.
+inline constexpr const char* kUnknownDatabasesNote =
+    "note: a node's port has only database 0; if the cluster uses others, give a gateway's URL";
+
 // One database of one server.
 struct KeySpace {
   client::Url url;  // with the database

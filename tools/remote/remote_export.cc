@@ -1,10 +1,12 @@
 // RemoteBackend: all keys with their expiry times and contents.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <functional>
 #include <iterator>
 #include <numeric>
+#include <set>
 #include <utility>
 
 #include "base/try.h"
@@ -13,6 +15,7 @@
 #include "tools/io/server_groups.h"
 #include "tools/migrate/key_pages.h"
 #include "tools/migrate/source_node.h"
+#include "tools/migrate/survey.h"
 #include "tools/remote/remote_backend.h"
 
 namespace ashlar::tools::on_server {
@@ -239,6 +242,35 @@ Result<std::vector<int>> other_databases(Link& link) {
   return databases;
 }
 
+// A node's port cannot read the databases 1 to 15, but each shard's leader counts their keys.
+Status warn_of_gateway_databases(Link& link) {
+  const auto outside = [&](std::vector<Request> requests) {
+    return link.exchange(std::move(requests), Link::Scope::kOutside);
+  };
+  ASHLAR_TRY_ASSIGN(const auto slots, outside({long_read({"CLUSTER", "SLOTS"})}));
+  std::vector<Request> requests;
+  for (const Reply& range : slots.front().items) {
+    if (range.items.empty()) return remote::unexpected_reply();
+    requests.push_back(long_read({"INFO", "databases"}));
+    requests.back().slot = static_cast<int>(range.items[0].number);
+  }
+  ASHLAR_TRY_ASSIGN(const std::vector<Reply> infos, outside(std::move(requests)));
+  std::set<int> databases;
+  for (const Reply& info : infos) {
+    for (const migrate::KeySpace& space : migrate::listed_databases(info.text, {}))
+      databases.insert(space.url.database);
+  }
+  databases.erase(0);
+  const auto is_known = [](const Reply& info) { return info.text.starts_with("# Databases"); };
+  if (!databases.empty()) {
+    link.note(fmt::format("warning: the keys of database {} are left out; give a gateway's URL",
+                          fmt::join(databases, ", ")));
+  } else if (infos.empty() || !std::ranges::all_of(infos, is_known)) {
+    link.note(migrate::kUnknownDatabasesNote);
+  }
+  return {};
+}
+
 // The bound before which only the empty key lies.
 std::string after_empty_key() {
   return {'\0'};
@@ -295,6 +327,7 @@ Status RemoteBackend::for_each_server_key(std::string_view prefix, Detail detail
     return {};
   };
   ASHLAR_TRY(visit_database(0));
+  if (link->is_cluster()) return warn_of_gateway_databases(*link);
   const Result<std::vector<int>> others = other_databases(*link);
   if (others.status().is(StatusCode::kInvalidArgument)) {
     link->note(

@@ -80,14 +80,14 @@ Result<KeySummary> summarize_store(Store& store, int database) {
 
 namespace {
 
-Result<KeySummary> summarize_shard(Shard& shard, Allowance& allowance) {
+Result<KeySummary> summarize_shard(Shard& shard, int database, Allowance& allowance) {
   const Shard::Lease lease = shard.try_lease();
   if (!lease || shard.is_standby) return KeySummary();
   TransactionState transaction(shard.engine(),
                                {.isolation = Isolation::kSnapshot, .read_only = true});
   Store store(transaction, shard.ids);
   store.allowance() = allowance;
-  Result<KeySummary> summary = summarize_store(store, 0);
+  Result<KeySummary> summary = summarize_store(store, database);
   allowance = store.allowance();
   return summary;
 }
@@ -126,10 +126,9 @@ MemoryUse summarize_memory(const ServerState& state, const Statistics& engines) 
 Result<KeySummary> summarize_keys(const ServerState& state, Store& store, int database) {
   if (state.router == nullptr) return summarize_store(store, database);
   KeySummary sum;
-  if (database != 0) return sum;
   double total_ttl_ms = 0;
   for (const auto& shard : state.controls.shards()) {
-    ASHLAR_TRY_ASSIGN(const KeySummary part, summarize_shard(*shard, store.allowance()));
+    ASHLAR_TRY_ASSIGN(const KeySummary part, summarize_shard(*shard, database, store.allowance()));
     sum.keys += part.keys;
     sum.expiring += part.expiring;
     total_ttl_ms += static_cast<double>(part.mean_ttl_ms) * static_cast<double>(part.expiring);

@@ -96,7 +96,14 @@ class Report {
       if (begin_section(title)) (this->*write)();
     }
     // A gateway asks the shards for this section's lines.
-    if (begin_section("Keyspace") && !is_gateway()) ASHLAR_TRY(keyspace());
+    const bool is_node = state_.router != nullptr;
+    if (begin_section("Keyspace") && !is_gateway())
+      ASHLAR_TRY(keyspace(is_node ? 1 : kDatabaseCount));
+    // A node's port serves only database 0, so other tools must not meet these lines unasked.
+    if (is_node && !is_gateway() && call_.args.size() == 2 && is_word(call_.args[1], "databases") &&
+        begin_section("Databases")) {
+      ASHLAR_TRY(keyspace(kDatabaseCount));
+    }
     call_.reply.verbatim(text_);
     return {};
   }
@@ -373,8 +380,8 @@ class Report {
     });
   }
 
-  Status keyspace() {
-    for (int database = 0; database < kDatabaseCount; ++database) {
+  Status keyspace(int databases) {
+    for (int database = 0; database < databases; ++database) {
       Status added = add_database(database);
       // INFO has to work on a damaged disk too.
       if (!added.is(StatusCode::kCorruption) && !added.is(StatusCode::kIoError)) ASHLAR_TRY(added);
