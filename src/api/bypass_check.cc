@@ -42,6 +42,7 @@ class BypassCheck::CheckedTransaction final : public TransactionState {
 
 Transaction BypassCheck::begin(Engine& engine, const TransactionOptions& options,
                                const WriteCompanionSource* indexes) {
+  if (!options.read_only) engine.clock_keeper().rewind_if_ahead();
   return Transaction(std::allocate_shared<CheckedTransaction>(
       RecyclingAllocator<CheckedTransaction>(), *this, engine, options, indexes));
 }

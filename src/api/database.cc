@@ -507,6 +507,7 @@ Result<std::optional<std::chrono::milliseconds>> Database::ttl(Text key,
   if (auto* tx = reading_transaction(options.snapshot)) return tx->ttl(key);
   ASHLAR_TRY_ASSIGN(const std::optional<uint64_t> expiry, expires_at_ms(key, options));
   if (!expiry) return std::optional<std::chrono::milliseconds>();
+  engine_->clock_keeper().rewind_if_ahead();
   const uint64_t now = engine_->now_ms();
   if (now >= *expiry) return Status::no_such_key();
   return std::optional(std::chrono::milliseconds(*expiry - now));

@@ -41,8 +41,8 @@ std::unique_ptr<UserCursor> Engine::new_cursor(const CursorBoundsView& bounds,
   const EpochGuard guard;
   const ReadPoint point = views_.read_point(snapshot);
   return std::make_unique<UserCursor>(
-      *point.view, point.visible, now_ms != 0 ? now_ms : context_.clock.now_ms(), bounds,
-      &views_.source_pool(), triggers_.scan_listener(), &commits_.empty_stretches());
+      *point.view, point.visible, now_ms != 0 ? now_ms : context_.clock.now_ms_at(point.visible),
+      bounds, &views_.source_pool(), triggers_.scan_listener(), &commits_.empty_stretches());
 }
 
 Result<uint64_t> Engine::estimate_entries(std::string_view from, std::string_view to) const {
@@ -76,6 +76,7 @@ Status Engine::set(std::string_view key, std::string_view value, const WriteOpti
 Result<uint64_t> Engine::expiry_of(std::chrono::milliseconds ttl) const {
   if (ttl.count() == 0) return uint64_t{0};
   if (ttl.count() < 0) return refuse_ttl(ttl);
+  clock_keeper_.rewind_if_ahead();
   return context_.clock.now_ms() + static_cast<uint64_t>(ttl.count());
 }
 

@@ -32,6 +32,7 @@
 #include "db/background/scheduler.h"
 #include "db/background/scrub_schedule.h"
 #include "db/background/space_search.h"
+#include "db/clock_rewind.h"
 #include "db/core/counters.h"
 #include "db/core/engine_context.h"
 #include "db/core/health.h"
@@ -123,7 +124,7 @@ class Engine {
     return commits_.write_through(gate, commit, durability);
   }
   bool may_stall_writer(std::size_t commit_bytes) const {
-    return commits_.may_stall_writer(commit_bytes);
+    return commits_.may_stall_writer(commit_bytes) || clock_keeper_.must_rewind();
   }
   // Whether a write found the disk full, and no set has succeeded since.
   bool is_out_of_space() const { return health_.is_out_of_space(); }
@@ -168,7 +169,8 @@ class Engine {
   // begun_commit.h.
   void abandon(Commit* commit) noexcept { huge_values_.abandon(commit); }
   Status sync() { return commits_.sync(); }
-  // The moment at which something written now expires; 0 for a ttl of zero.
+  // The moment at which something written now expires; 0 for a ttl of zero. Any other ttl calls
+  // ClockKeeper::rewind_if_ahead().
   Result<uint64_t> expiry_of(std::chrono::milliseconds ttl) const;
 
   // --- Change feeds and replication ---
@@ -179,6 +181,7 @@ class Engine {
   LogBacklog& backlog() const { return log_.backlog(); }
   void set_log_retention(uint64_t bytes) { log_.set_backlog_limit(bytes); }
   ExpiryClock& clock() const { return context_.clock; }
+  ClockKeeper& clock_keeper() const { return clock_keeper_; }
   bool has_history() const { return versions_.has_history(); }
   History history() const { return versions_.history(); }
   // Begins the first epoch, and with it the backlog, unless there is one.
@@ -308,6 +311,7 @@ class Engine {
   SpaceSearch space_search_;
   CompactionTriggers triggers_;
   ScrubSchedule scrub_;
+  mutable ClockKeeper clock_keeper_{*this};
 
   Mutex history_mutex_;  // one change of the history at a time; taken before the manifest's lock
   std::atomic<CommitRelay*> relay_{nullptr};

@@ -5,6 +5,7 @@
 
 #include "base/best_effort.h"
 #include "base/try.h"
+#include "compaction/picker.h"
 #include "db/engine.h"
 #include "db/folder_swap.h"
 #include "db/free_folder.h"
@@ -176,6 +177,9 @@ Status Engine::open_folder(uint64_t log_limit, Role role) {
   ASHLAR_TRY_ASSIGN(const bool exists, claim_folder());
   ASHLAR_TRY(exists ? versions_.recover(!read_only())
                     : clear_free_folder(context_.env, context_.path));
+  if (next_expiry_ms(*versions_.current()) != 0 || has_collection_format())
+    context_.clock.note_deadline();
+  if (role == Role::kLeader) clock_keeper_.resume();
   ASHLAR_TRY(commits_.begin(versions_));
   Recovery recovery({context_, health_, tasks_, pools_, versions_, views_, memory_, memtables_,
                      log_, huge_values_, commits_, jobs_, log_maintenance_},

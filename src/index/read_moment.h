@@ -37,7 +37,9 @@ class ReadMoment {
 class SnapshotReadMoment final : public ReadMoment {
  public:
   SnapshotReadMoment(Engine& engine, const Snapshot& snapshot)
-      : engine_(engine), snapshot_(snapshot), now_ms_(engine.now_ms()) {}
+      : engine_(engine),
+        snapshot_(snapshot),
+        now_ms_(engine.clock().now_ms_at(snapshot.sequence())) {}
 
   Status get(std::string_view key, std::string* value) override;
   Status get_many(std::span<const std::string_view> keys, const VisitValue& visit) override {

@@ -32,6 +32,12 @@ void ExpiryClock::lead() {
   follows_ = false;
 }
 
+void ExpiryClock::rewind_from(SequenceNumber sequence, uint64_t time_ms) {
+  rewound_from_ms_ = latest_ms_.load();
+  rewound_sequence_ = sequence;
+  rewind(time_ms);
+}
+
 void ExpiryClock::settle(uint64_t time_ms) {
   advance_to(time_ms);
   reported_ms_ = time_ms;

@@ -4,13 +4,16 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <functional>
+#include <utility>
 
+#include "base/entry.h"
 #include "env/env.h"
 
 namespace ashlar {
 
-// The wall clock, except that it never goes back: [TTL-1] a key that was once reported as expired
-// in this process stays so, whatever the wall clock does.
+// The wall clock, except that it never goes back by itself: [TTL-1] a key that was once reported as
+// expired stays so, whatever the wall clock does. db/clock_rewind.h sets it back.
 //
 // [TTL-3] A replica goes by its primary's clock. Its compactions drop only what had expired at a
 //         time that the primary has reported, so that a wrong clock here destroys nothing.
@@ -23,8 +26,18 @@ class ExpiryClock {
   uint64_t now_ms() {
     if (follows_.load(std::memory_order_relaxed)) [[unlikely]]
       return estimate_ms();
-    return advance_to(env_.wall_clock_us() / 1000);
+    const uint64_t now = advance_to(env_.wall_clock_us() / 1000);
+    if (is_record_due(now)) [[unlikely]]
+      record_();
+    return now;
   }
+  // For a reader at that sequence, who may not see the deletions of the last rewind_from().
+  uint64_t now_ms_at(SequenceNumber visible) {
+    const uint64_t now = now_ms();
+    return visible < rewound_sequence_ ? std::max(now, rewound_from_ms_.load()) : now;
+  }
+  // The last result of now_ms(), without a look at the wall clock.
+  uint64_t latest_ms() const { return latest_ms_; }
   // The time by which compactions may drop entries.
   uint64_t settled_ms() { return follows_ ? reported_ms_.load() : now_ms(); }
 
@@ -44,21 +57,41 @@ class ExpiryClock {
   void settle(uint64_t time_ms);
   // Forgets all times after this one. The caller answers for [TTL-1].
   void rewind(uint64_t time_ms) { latest_ms_ = time_ms; }
-
- private:
-  static constexpr int64_t kNoOffset = INT64_MIN;
-
+  // As rewind(), for the readers at `sequence` and later ones.
+  void rewind_from(SequenceNumber sequence, uint64_t time_ms);
+  // Returns the clock's time, which is now at least `now`.
   uint64_t advance_to(uint64_t now) {
-    uint64_t latest = latest_ms_.load(std::memory_order_relaxed);
+    uint64_t latest = latest_ms_.load(std::memory_order_acquire);
     while (latest < now && !latest_ms_.compare_exchange_weak(latest, now)) {
     }
     return std::max(latest, now);
   }
+
+  // Whether any entry may have a deadline. A collection counts, because hash fields have their own.
+  bool has_deadlines() const { return has_deadlines_.load(std::memory_order_relaxed); }
+  void note_deadline() {
+    if (!has_deadlines()) has_deadlines_ = true;
+  }
+  // If one has, now_ms() calls `record` before it returns a time after the one that is due.
+  void on_record_due(std::function<void()> record) { record_ = std::move(record); }
+  void set_record_due(uint64_t time_ms) { record_due_ms_ = time_ms; }
+  bool is_record_due(uint64_t time_ms) const {
+    return has_deadlines() && time_ms > record_due_ms_.load(std::memory_order_relaxed);
+  }
+
+ private:
+  static constexpr int64_t kNoOffset = INT64_MIN;
+
   uint64_t estimate_ms();
 
   Env& env_;
   std::atomic<uint64_t> latest_ms_{0};
   std::atomic<bool> follows_{false};
+  std::atomic<bool> has_deadlines_{false};
+  std::atomic<uint64_t> record_due_ms_{UINT64_MAX};
+  std::function<void()> record_;
+  std::atomic<SequenceNumber> rewound_sequence_{0};
+  std::atomic<uint64_t> rewound_from_ms_{0};
   std::atomic<uint64_t> reported_ms_{0};  // 0: none yet
   std::atomic<uint64_t> led_until_ms_{0};
   std::atomic<int64_t> offset_us_{kNoOffset};  // of the primary's clock from the monotonic one

@@ -107,7 +107,7 @@ Status PointReader::bring(const ReadView& view, std::string_view key, SequenceNu
                           const EntryView& entry, FoundEntry* found, uint64_t now_ms) const {
   if (entry.kind != EntryKind::kSet) return Status::no_such_key();
   if (entry.expires_at_ms != 0) {
-    if (!entry.is_live(now_ms != 0 ? now_ms : clock_.now_ms()) &&
+    if (!entry.is_live(now_ms != 0 ? now_ms : clock_.now_ms_at(visible)) &&
         !ASHLAR_MUTANT("get-ignores-expiry"))
       return Status::no_such_key();
     if (marks_head(entry.expires_at_ms)) return bring_head(view, key, visible, entry, found);

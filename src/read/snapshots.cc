@@ -48,7 +48,8 @@ void Snapshots::hold_newest(uint64_t lifetime_ns, SnapshotRegistry::Hold* hold) 
   const uint64_t now_ns = ends ? env_.monotonic_ns() : env_.last_monotonic_tick_ns();
   hold->ends_ns = ends ? now_ns + lifetime_ns : UINT64_MAX;
   registry_->take(
-      hold, now_ns, [this] { return clock_.now_ms(); }, [this] { return views_.visible(); });
+      hold, now_ns, [&] { return clock_.now_ms_at(hold->sequence); },
+      [this] { return views_.visible(); });
 }
 
 }  // namespace ashlar

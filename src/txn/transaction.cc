@@ -315,6 +315,7 @@ Status Transaction::expire(Text key, std::chrono::system_clock::time_point at) {
   std::string value;
   uint64_t expiry = 0;
   ASHLAR_TRY(state_->get_entry(stored, true, &value, &expiry));
+  state_->engine().clock_keeper().rewind_if_ahead();  // after which the commit conflicts
   const auto at_ms =
       std::chrono::duration_cast<std::chrono::milliseconds>(at.time_since_epoch()).count();
   if (at_ms <= 0 || static_cast<uint64_t>(at_ms) <= state_->now_ms()) return del(key);

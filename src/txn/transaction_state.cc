@@ -408,6 +408,9 @@ void TransactionState::rollback() {
 
 // [TXN-2]
 Status TransactionState::pass(const LatestState& latest, Commit*) {
+  // Its deadlines count from a wrong time.
+  if (hold_.clock_ms > engine_.clock().latest_ms() && !engine_.clock().follows())
+    return Status::conflict("the clock was set back meanwhile; run the transaction again");
   ASHLAR_TRY(validate(latest));
   ASHLAR_TRY(validate_expiry());
   return young();

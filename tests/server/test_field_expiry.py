@@ -1,9 +1,11 @@
 """Deadlines of hash fields: compared with Redis 8, and through crashes, copies and repair."""
 import json
+import time
 
 import pytest
 
 from client import Error
+from clocks import Clock, needs_preloading
 from differential import STEPS, unordered_pairs
 from members import LONG_NAMES, scan_pages
 from redis_versions import is_newer, takes_field_options_in_any_order
@@ -244,3 +246,23 @@ def test_a_cluster_sweeps_and_replicates_deadlines(make_cluster):
     follower = next(node for node in cluster.nodes if node is not leader).connect()
     assert follower("READONLY") == "OK"
     wait_until(lambda: content(follower, "{h}copy") == content(follower) == expected)
+
+
+@needs_preloading
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_corrected_clock_revives_no_field(start_server, tmp_path, restarts):
+    clock = Clock(tmp_path, 0)
+    server = start_server(env=clock.environment)
+    client, sizes = server.connect(), {"small": 2, "large": 2000}
+    for key, size in sizes.items():
+        client("HSET", key, *[part for field in range(size) for part in (field, "v")])
+        assert client("HEXPIRE", key, 600, "FIELDS", 1, 0) == [1]
+    clock.shift(7200)
+    assert [client("HGET", key, 0) for key in sizes] == [None, None]
+    clock.shift(0)
+    if restarts:
+        server.kill()
+        client = server.start().connect()
+    assert client("SET", "lock", "v", "EX", 600) == "OK"
+    assert client("EXPIRETIME", "lock") < time.time() + 700
+    assert [client("HLEN", key) for key in sizes] == [size - 1 for size in sizes.values()]

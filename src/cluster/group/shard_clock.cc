@@ -5,7 +5,7 @@
 
 #include "base/mutants.h"
 #include "base/try.h"
-#include "replication/clock_rewind.h"
+#include "db/clock_rewind.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -80,8 +80,7 @@ Status ShardClock::prepare(Engine& engine, replication::CommitCopy* copy, ShardS
 // [CLOCK-3] Each replica looks for itself, since the leader may have dropped the keys already.
 Status ShardClock::delete_returning_keys(Engine& engine, uint64_t from_ms, uint64_t to_ms,
                                          Commit* commit) {
-  using replication::find_returning_keys;
-  ASHLAR_TRY_ASSIGN(replication::ReturningKeys found,
+  ASHLAR_TRY_ASSIGN(ReturningKeys found,
                     find_returning_keys(engine, {from_ms, to_ms}, {}, kMaximumReturningBytes));
   if (!found.next_key.empty()) {
     // An entry is one commit, so a compaction has to drop most of them.

@@ -239,6 +239,7 @@ Status CommitPipeline::write_through(CommitGate* gate, Commit* commit,
     active_->add(next, commit.bytes().substr(item.offset, item.size), item.operation, item.hash,
                  position + item.offset);
     if (item.operation.value_is_pointer) note_value_file(item.operation);
+    if (item.operation.expires_at_ms != 0) context_.clock.note_deadline();
     if (ends_stretches && item.operation.kind == EntryKind::kSet) [[unlikely]] {
       empty_stretches_.note_set(item.operation.key);
     }

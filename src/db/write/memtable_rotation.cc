@@ -222,6 +222,7 @@ void CommitPipeline::append_replayed(const LogFrame& frame) {
     const std::size_t bytes = trusted_operation_bytes(encoded);
     active_->append(frame.sequence, operations.substr(0, bytes), operation);
     if (operation.value_is_pointer) note_value_file(operation);
+    if (operation.expires_at_ms != 0) context_.clock.note_deadline();
     operations.remove_prefix(bytes);
   }
   active_->end_commit();

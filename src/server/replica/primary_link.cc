@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "base/mutants.h"
+#include "db/clock_rewind.h"
 #include "db/folder_swap.h"
 #include "feed/token.h"
-#include "replication/clock_rewind.h"
 #include "replication/commit_transfer.h"
 #include "resp/error.h"
 #include "server/replica/handshake.h"
@@ -292,7 +292,7 @@ Status PrimaryLink::take_copy(replication::ChannelReader* channel, bool keeps_ol
                                               return is_stopping_.load();
                                             }}));
   wants_copy_ = false;
-  replication::record_time(shard_.engine(), 0);
+  record_time(shard_.engine(), 0);
   if (!kept.empty()) log(LogLevel::kWarning, "old data set aside", {"folder", kept});
   log(LogLevel::kInfo, "full copy finished",
       {"sequence", std::to_string(shard_.engine().last_visible())});
@@ -307,7 +307,7 @@ Status PrimaryLink::start_streaming(std::string_view encoded_history) {
     return Status::corruption("the stream is of another database");
   }
   is_up_ = has_applied_ = false;
-  recorded_ms_ = replication::recorded_time_ms(engine);
+  recorded_ms_ = recorded_time_ms(engine);
   known_ = {.epoch = history.epochs.empty() ? 0 : history.epochs.back().id};
   return engine.adopt_history(history);
 }
@@ -315,7 +315,7 @@ Status PrimaryLink::start_streaming(std::string_view encoded_history) {
 Status PrimaryLink::apply(std::string_view payload, replication::ChannelReader* channel) {
   replication::CommitCopy copy(shard_.database());
   ASHLAR_TRY(copy.receive(payload, channel));
-  if (replication::announces_rewind(copy.commit())) {
+  if (announces_rewind(copy.commit())) {
     wants_copy_ = true;
     return Status::aborted("the primary's clock went back; a full copy follows");
   }
@@ -339,12 +339,12 @@ Status PrimaryLink::apply(std::string_view payload, replication::ChannelReader* 
 
 // [TTL-3] Either side may have dropped keys that are live again by the earlier time.
 Status PrimaryLink::check_time(uint64_t primary_ms) {
-  if (primary_ms > recorded_ms_ + replication::kMinimumRewindMs) {
+  if (primary_ms > recorded_ms_ + kMinimumRewindMs) {
     recorded_ms_ = primary_ms;
-    replication::record_time(shard_.engine(), primary_ms);
+    record_time(shard_.engine(), primary_ms);
   }
   const uint64_t dropped_ms = std::max(shard_.engine().clock().dropped_until_ms(), recorded_ms_);
-  if (dropped_ms <= primary_ms + replication::kMinimumRewindMs) return {};
+  if (dropped_ms <= primary_ms + kMinimumRewindMs) return {};
   wants_copy_ = true;
   return Status::aborted("the primary's clock went back by " +
                          std::to_string((dropped_ms - primary_ms) / 1000) +

@@ -103,6 +103,7 @@ Status Replication::resume_commits() {
     shard_.ids.restart_at(*first_id);
     shard_.engine().clock().lead();
     shard_.engine().set_relay(nullptr);
+    shard_.engine().clock_keeper().resume();
     correct_expiry_clock(server_, shard_);
     shard_.promoted_ms = shard_.engine().now_ms();
     shard_.is_following = false;

@@ -1,9 +1,10 @@
 #include "server/run/sweeper.h"
 
 #include <algorithm>
+#include <mutex>
 #include <utility>
 
-#include "replication/clock_rewind.h"
+#include "api/database_internals.h"
 #include "server/run/background_write.h"
 #include "server/run/request_hooks.h"
 #include "server/run/writer.h"
@@ -18,14 +19,48 @@ constexpr std::size_t kOwnersPerSurvey = 256;
 constexpr uint64_t kSurveyPauseFactor = 50;
 constexpr std::size_t kSweptBytesPerCommit = std::size_t{256} << 10;
 
+// Returns whether the hash has more expired fields.
+Result<bool> sweep_fields(ServerState& server, Shard& shard, uint64_t id) {
+  SweptFields swept;
+  const auto sweep = [&](Store& store) -> Status {
+    ASHLAR_TRY_ASSIGN(swept, remove_expired_fields(store, id));
+    return {};
+  };
+  ASHLAR_TRY(write_in_background(server, shard, sweep, [&] {
+    server.counters.expired_fields += swept.count;
+    if (swept.count > 0)
+      shard.writer->state().keys.note_expired_fields({swept.database, swept.name});
+  }));
+  return swept.has_more;
+}
+
+// The engine does not know the deadlines of hash fields, so its rewind would revive them.
+Status sweep_all_fields(ServerState& server, Shard& shard) {
+  OwnerSurvey survey;
+  do {
+    TransactionState snapshot(shard.engine(), {.read_only = true});
+    Store store(snapshot, shard.ids);
+    ASHLAR_TRY_ASSIGN(survey, survey_owners(store, survey.next_id, kOwnersPerSurvey));
+    for (const uint64_t id : survey.due_hashes) {
+      for (bool has_more = true; has_more;) {
+        ASHLAR_TRY_ASSIGN(has_more, sweep_fields(server, shard, id));
+      }
+    }
+  } while (survey.next_id != 0);
+  return {};
+}
+
 }  // namespace
 
-// After an error the sweeper's next round tries again.
-void correct_expiry_clock(const ServerState& server, const Shard& shard) {
-  const Result<uint64_t> rewound_ms = replication::rewind_to_wall_clock(shard.database());
-  if (rewound_ms.value_or(0) == 0) return;
+void correct_expiry_clock(ServerState& server, Shard& shard) {
+  ClockKeeper& keeper = shard.engine().clock_keeper();
+  if (!keeper.must_rewind()) return;
+  static_cast<void>(sweep_all_fields(server, shard).ok());  // keys must expire in any case
+  const std::lock_guard turn(DatabaseInternals::indexes(shard.database()).commit_turn());
+  const uint64_t rewound_ms = keeper.rewind_if_ahead();
+  if (rewound_ms == 0) return;
   server.log(LogLevel::kWarning, "the clock went back; keys that had expired were deleted",
-             {{"back_ms", std::to_string(*rewound_ms)}});
+             {{"back_ms", std::to_string(rewound_ms)}});
 }
 
 Sweeper::Sweeper(ServerState* server, Shard* shard)
@@ -67,7 +102,9 @@ std::chrono::nanoseconds Sweeper::step() {
   std::optional<Walk> walk = std::exchange(current_, std::nullopt);
   const Shard::Lease lease = shard_.try_lease();
   if (!lease || !may_commit()) return kSweepInterval;
-  if (shard_.engine().has_history()) correct_expiry_clock(server_, shard_);
+  correct_expiry_clock(server_, shard_);
+  // Early, so that no event loop has to write the record.
+  shard_.engine().clock_keeper().record(kMinimumRewindMs / 2);
   if (!walk || walk->opening != shard_.openings) {
     if (!is_due()) return kSweepInterval;
     walk = Walk{.opening = shard_.openings,
@@ -113,7 +150,7 @@ Result<bool> Sweeper::advance(Walk* walk) {
   walk->first_expiry_ms = std::min(walk->first_expiry_ms, survey.first_expiry_ms);
   walk->next_id = survey.next_id;
   for (const uint64_t id : survey.due_hashes) {
-    Result<bool> has_more = sweep_fields(id);
+    Result<bool> has_more = sweep_fields(server_, shard_, id);
     // On a full disk the walk must still reach the orphans.
     const bool is_postponed =
         has_more.status().is(StatusCode::kConflict) || has_more.status().is(StatusCode::kNoSpace);
@@ -124,20 +161,6 @@ Result<bool> Sweeper::advance(Walk* walk) {
     }
   }
   return !survey.orphans.empty() || !survey.due_hashes.empty();
-}
-
-Result<bool> Sweeper::sweep_fields(uint64_t id) {
-  SweptFields swept;
-  const auto sweep = [&](Store& store) -> Status {
-    ASHLAR_TRY_ASSIGN(swept, remove_expired_fields(store, id));
-    return {};
-  };
-  ASHLAR_TRY(write_in_background(server_, shard_, sweep, [&] {
-    server_.counters.expired_fields += swept.count;
-    if (swept.count > 0)
-      shard_.writer->state().keys.note_expired_fields({swept.database, swept.name});
-  }));
-  return swept.has_more;
 }
 
 Status Sweeper::remove(std::span<const uint64_t> orphans) {

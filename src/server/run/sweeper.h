@@ -14,9 +14,9 @@
 
 namespace ashlar::redis {
 
-// Lets keys expire again on a primary whose clock, or whose predecessor's, was ahead. The caller
-// has a lease.
-void correct_expiry_clock(const ServerState& server, const Shard& shard);
+// Lets keys expire again on a server whose clock, or whose predecessor's, was ahead. The caller
+// has a lease or the writer's role, and not the commit turn.
+void correct_expiry_clock(ServerState& server, Shard& shard);
 
 // Walks the owner records (types/sweep.h) whenever data has changed or expired since the last walk.
 // While it finds nothing, it uses about 2 % of a core. A replica gets its primary's removals
@@ -45,8 +45,6 @@ class Sweeper {
   // Surveys the next owner records. Returns whether it found work.
   Result<bool> advance(Walk* walk);
   Status remove(std::span<const uint64_t> orphans);
-  // One commit of remove_expired_fields(). Returns whether more may remain.
-  Result<bool> sweep_fields(uint64_t id);
 
   ServerState& server_;
   Shard& shard_;

@@ -8,6 +8,7 @@
 
 #include "api/database_internals.h"
 #include "server/run/optimistic_run.h"
+#include "server/run/sweeper.h"
 
 namespace ashlar::redis {
 namespace {
@@ -317,6 +318,7 @@ void Writer::prefetch() {
 Writer::Role Writer::run_batch(Place place) {
   QueueMutex& turn = commit_turn_of(shard_);
   if (place == Place::kWriter) {
+    correct_expiry_clock(server_, shard_);
     turn.lock();
   } else if (!turn.try_lock()) {
     return Role::kKept;
