@@ -213,6 +213,23 @@ std::size_t fields_before_order(const IndexAccess& access) {
   return static_cast<std::size_t>(range - sets.begin());
 }
 
+bool has_only_equalities(const FilterNode& filter) {
+  using enum FilterOperator;
+  if (filter.op != kAnd && filter.op != kAnyElement)
+    return filter.op == kEqual || filter.op == kAll || filter.op == kEqualIgnoringCase;
+  return std::ranges::all_of(
+      filter.children, [](const FilterNodePtr& child) { return has_only_equalities(*child); });
+}
+
+// Whether the filter fixes the field whatever its values are, unlike a list or a range that happens
+// to have one value.
+bool always_fixes(const FilterNode& filter, const SingularPath& path) {
+  if (filter.op != FilterOperator::kAnd)
+    return has_only_equalities(filter) && !field_bounds(filter, path, false).is_all();
+  return std::ranges::any_of(
+      filter.children, [&](const FilterNodePtr& child) { return always_fixes(*child, path); });
+}
+
 // --- Covered queries ---------------------------------------------------------------------------
 
 bool is_prefix(const SingularPath& a, const SingularPath& b) {
@@ -483,6 +500,13 @@ Result<std::optional<uint64_t>> count_entries(const IndexAccess& access, ReadMom
 IndexOrder order_of(const IndexAccess& access, const QuerySpec& spec) {
   const Index& index = *access.index;
   IndexOrder order{.first_field = access.fixed_fields, .end_field = access.fixed_fields};
+  if (spec.sort.empty() && spec.after) {
+    // The token's query may have had more values in a field, and then it was part of the order.
+    order.first_field = 0;
+    while (order.first_field < access.fixed_fields &&
+           always_fixes(spec.filter.root(), index.path(order.first_field)))
+      ++order.first_field;
+  }
   bool has_direction = false;
   std::size_t field = 0;
   for (const SortPath& wanted : spec.sort) {

@@ -151,6 +151,14 @@ def test_other_values_continue_after_the_same_place_under_every_index(db):
         assert [key for key, _ in rest] == expected[:30], (sort, first, second)
 
 
+def test_an_unsorted_page_continues_with_a_shorter_list(db):
+    db.update({f"d:{n}": {"a": n % 3} for n in range(10, 40)})
+    db.create_index("a", "d:", "a")
+    page = db.find("d:", {"a": {"$in": [1, 2]}}, limit=5, plan="index a")
+    assert [row["a"] for _, row in page] == [1] * 5
+    assert len(list(db.find("d:", {"a": {"$in": [2]}}, after=page.resume_token()))) == 10
+
+
 @pytest.mark.modes("guest", "server")
 def test_a_query_reads_only_the_documents_that_it_needs(db):
     db.update({f"d:{n:04}": {"day": n // 10, "n": n, "tags": ["all", f"t{n % 7}"], "text": "x" * 99}
