@@ -123,7 +123,8 @@ Outcome run_on(const Transaction& transaction, const rpc::Call& call) {
     return change_in(*state, call);
   } else {
     QueryMoment moment = QueryMoment::of(*state);
-    moment.may_change = call.method == Method::kFind && !state->is_read_only();
+    moment.is_loop = call.method == Method::kFind;
+    moment.may_change = moment.is_loop && !state->is_read_only();
     return run_at<Outcome>(std::move(moment), call);
   }
 }

@@ -1,5 +1,6 @@
 // From keys to documents, and which of them match.
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -18,6 +19,70 @@
 namespace ashlar {
 namespace {
 
+// The path has names only, and no other one leads through its end.
+void put_at_path(const SingularPath& path, JsonValue value, JsonValue* document) {
+  JsonValue* at = document;
+  for (const PathStep& step : path.steps()) {
+    if (!at->is_object()) *at = JsonValue::object();
+    JsonValue* member = at->find(step.name);
+    if (member == nullptr) {
+      at->as_object().push_back({step.name, JsonValue()});
+      member = &at->as_object().back().value;
+    }
+    at = member;
+  }
+  *at = std::move(value);
+}
+
+Result<JsonValue> document_of_entry(const Index& index, std::string_view entry_values) {
+  ASHLAR_TRY_ASSIGN(auto values, index.decode_values(entry_values));
+  JsonValue document = JsonValue::object();
+  for (std::size_t field = 0; field < values.size(); ++field)
+    put_at_path(index.path(field), std::move(values[field]), &document);
+  return document;
+}
+
+// Drops the index entries whose values show that their document cannot match.
+class EntryTestSource : public RowSource {
+ public:
+  EntryTestSource(const IndexAccess& access, std::unique_ptr<RowSource> entries)
+      : access_(access), entries_(std::move(entries)) {
+    if (access.entry_filter != nullptr) matcher_.emplace(Filter(access.entry_filter));
+  }
+
+  Result<bool> next(Row* row) override {
+    for (;;) {
+      ASHLAR_TRY_ASSIGN(const bool found, entries_->next(row));
+      if (!found) return false;
+      ASHLAR_TRY_ASSIGN(const bool is_candidate, may_match(*row));
+      if (is_candidate) return true;
+    }
+  }
+
+ private:
+  Result<bool> may_match(const Row& row) {
+    const std::string_view values = row.order;
+    for (const auto& [field, bounds] : access_.field_tests) {
+      ASHLAR_TRY_ASSIGN(const std::string_view front, access_.index->front_of(values, field));
+      if (!is_within(bounds, values.substr(front.size()))) return false;
+    }
+    if (!matcher_) return true;
+    ASHLAR_TRY_ASSIGN(const JsonValue document, document_of_entry(*access_.index, values));
+    // The filter step reports a limit, if the whole document exceeds it too.
+    return matcher_->matches(row.key, document, values.size()).value_or(true);
+  }
+
+  const IndexAccess& access_;
+  const std::unique_ptr<RowSource> entries_;
+  std::optional<LimitedMatcher> matcher_;
+};
+
+std::unique_ptr<RowSource> make_keys_to_fetch(PlanNode& fetch, const RunContext& context) {
+  std::unique_ptr<RowSource> keys = make_source(*fetch.children.front(), context);
+  if (fetch.access == nullptr || !fetch.access->tests_entries()) return keys;
+  return std::make_unique<EntryTestSource>(*fetch.access, std::move(keys));
+}
+
 class FetchSource : public RowSource {
  public:
   FetchSource(PlanNode& node, const RunContext& context)
@@ -26,7 +91,8 @@ class FetchSource : public RowSource {
         actual_(node.actual),
         moment_(context.moment),
         spec_(context.spec),
-        child_(make_source(*node.children.front(), context)) {
+        fetched_(context.fetched),
+        child_(make_keys_to_fetch(node, context)) {
     if (access_ != nullptr && access_->may_repeat())
       access_->index->add_wanted_parts(&indexed_parts_);
   }
@@ -40,6 +106,7 @@ class FetchSource : public RowSource {
       if (document.found == Found::kNothing) continue;
       std::swap(*row, document.row);
       ++actual_.documents;
+      ++fetched_;
       if (access_ == nullptr || !access_->may_repeat()) return true;
       ASHLAR_TRY_ASSIGN(const bool is_first, is_first_entry(row));
       if (is_first) return true;
@@ -146,6 +213,7 @@ class FetchSource : public RowSource {
   PlanNode::Actual& actual_;
   ReadMoment& moment_;
   const QuerySpec& spec_;
+  uint64_t& fetched_;
   const std::unique_ptr<RowSource> child_;
   uint64_t wanted_ = spec_.wanted_rows();
   WantedParts indexed_parts_;  // for is_first_entry()
@@ -172,31 +240,12 @@ class CoveredSource : public RowSource {
   Result<bool> next(Row* row) override {
     ASHLAR_TRY_ASSIGN(const bool found, child_->next(row));
     if (!found || !is_read_) return found;
-    ASHLAR_TRY_ASSIGN(auto values, index_.decode_values(row->order));
-    row->document = JsonValue::object();
-    for (std::size_t field = 0; field < values.size(); ++field) {
-      put(index_.path(field), std::move(values[field]), &row->document);
-    }
+    ASHLAR_TRY_ASSIGN(row->document, document_of_entry(index_, row->order));
     row->parsed = Row::Parsed::kWantedParts;
     return true;
   }
 
  private:
-  // The path has names only, and no other one leads through its end.
-  static void put(const SingularPath& path, JsonValue value, JsonValue* document) {
-    JsonValue* at = document;
-    for (const PathStep& step : path.steps()) {
-      if (!at->is_object()) *at = JsonValue::object();
-      JsonValue* member = at->find(step.name);
-      if (member == nullptr) {
-        at->as_object().push_back({step.name, JsonValue()});
-        member = &at->as_object().back().value;
-      }
-      at = member;
-    }
-    *at = std::move(value);
-  }
-
   const Index& index_;
   const bool is_read_;  // by a later step
   const std::unique_ptr<RowSource> child_;

@@ -37,6 +37,8 @@ std::string_view step_name(Kind kind) {
       return "sort";
     case Kind::kLimit:
       return "limit";
+    case Kind::kFallback:
+      return "fallback";
   }
   return {};
 }

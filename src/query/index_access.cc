@@ -376,6 +376,39 @@ bool has_separate_fields(const Index& index) {
   return index.collation() == nullptr;
 }
 
+void add_field_tests(const std::vector<ValueSet>& sets, IndexAccess* access) {
+  for (std::size_t field = access->bounded_values.size(); field < sets.size(); ++field) {
+    const std::vector<ValueInterval>& intervals = sets[field].intervals();
+    if (access->many_values[field] || sets[field].is_all() || intervals.size() > kMaximumIntervals)
+      continue;
+    std::vector<IndexBounds> bounds;
+    for (const ValueInterval& interval : intervals)
+      bounds.push_back(bounds_of(*access->index, field, {}, interval));
+    access->field_tests.push_back({field, settle(std::move(bounds))});
+  }
+}
+
+// The conditions that an entry answers, other than those which bounds and field tests decide.
+FilterNodePtr make_entry_filter(const IndexAccess& access, const FilterNode& filter) {
+  const Index& index = *access.index;
+  if (std::ranges::any_of(access.many_values, std::identity()) || !has_separate_fields(index))
+    return nullptr;
+  std::vector<FilterNodePtr> conditions;
+  const auto add = [&](const FilterNode& condition) {
+    for (std::size_t field = 0; field < index.field_count(); ++field) {
+      if (is_exact(condition, index.path(field))) return;
+    }
+    if (is_answered(index, condition))
+      conditions.push_back(std::make_shared<const FilterNode>(condition));
+  };
+  if (filter.op != FilterOperator::kAnd) {
+    add(filter);
+  } else {
+    for (const FilterNodePtr& child : filter.children) add(*child);
+  }
+  return conditions.empty() ? nullptr : make_and(std::move(conditions));
+}
+
 // Such an entry's key is its values, so one get finds it. A transaction scans instead, which also
 // leaves out the entries of other slots.
 Status look_up_unique(ReadMoment& moment, IndexAccess* access) {
@@ -479,6 +512,10 @@ Result<IndexAccess> make_index_access(std::shared_ptr<const Index> index, const 
                           access.fixed_fields == access.bounded_values.size();
   if (may_be_few && !moment.notes_reads()) ASHLAR_TRY(look_for_few(reader, &access));
   if (access.known_entries) return access;
+  if (!access.exact) {
+    add_field_tests(sets, &access);
+    access.entry_filter = make_entry_filter(access, filter);
+  }
   ASHLAR_TRY_ASSIGN(access.entries, estimate(reader, access.bounds));
   return access;
 }
@@ -489,10 +526,9 @@ Result<std::optional<uint64_t>> count_entries(const IndexAccess& access, ReadMom
   uint64_t entries = 0;
   for (const IndexBounds& bounds : access.bounds) {
     const auto cursor = reader.entries(bounds, false, most + 1 - entries);
-    for (; cursor->valid(); cursor->next()) {
-      if (++entries > most) return std::optional<uint64_t>();
-    }
+    if (cursor->valid()) entries += 1 + cursor->pass(most - entries);
     ASHLAR_TRY(cursor->status());
+    if (entries > most) return std::optional<uint64_t>();
   }
   return std::optional(entries);
 }

@@ -35,12 +35,23 @@ struct IndexAccess {
     std::string key;  // of the document, as stored
   };
   std::optional<std::vector<KnownEntry>> known_entries;
+  // What the filter says of entries besides the bounds. Only single-valued fields are tested, so
+  // the entries of a document pass or fail together.
+  struct FieldTest {
+    std::size_t field;
+    std::vector<IndexBounds> bounds;  // of the values' bytes from that field on
+  };
+  std::vector<FieldTest> field_tests;  // by ascending field
+  FilterNodePtr entry_filter;          // conditions that no bounds express; may be null
 
+  bool tests_entries() const { return !field_tests.empty() || entry_filter != nullptr; }
   bool has_bounds() const { return !bounded_values.empty(); }
   // What the bounds mean, for people; empty: all of the index.
   std::string condition() const;
   bool may_repeat() const;
 };
+
+using IndexAccesses = std::vector<std::shared_ptr<const IndexAccess>>;
 
 // Whether the values of an entry lie within one of the ascending bounds.
 bool is_within(const std::vector<IndexBounds>& all, std::string_view values);
@@ -72,7 +83,8 @@ struct PlanNode {
     kCovered,    // documents made of an index's entries: those of their fields that the query reads
     kFilter,
     kSort,
-    kLimit,  // skip and limit
+    kLimit,     // skip and limit
+    kFallback,  // below a scan that was given up: the matches that replace its remaining rows
   };
   // What happened.
   struct Actual {
@@ -91,6 +103,8 @@ struct PlanNode {
   bool skips_values = false;
   // Of kIndexScan: one entry for each value of the first field that is not fixed, with Row::count.
   bool counts_values = false;
+  // Of a kScan or kIndexScan: unions of index parts, each of which holds all matches too.
+  std::vector<IndexAccesses> fallbacks;
   double estimated_rows = 0;
   Actual actual;
   std::vector<std::unique_ptr<PlanNode>> children;
@@ -119,5 +133,15 @@ bool are_matches(const PlanNode& node);
 
 std::unique_ptr<PlanNode> make_plan_node(PlanNode::Kind kind, double estimated_rows,
                                          std::unique_ptr<PlanNode> child = nullptr);
+std::unique_ptr<PlanNode> make_index_scan_node(std::shared_ptr<const IndexAccess> access,
+                                               IndexOrder order = {});
+// The documents in the kIntersect or kUnion of the parts, by key.
+std::unique_ptr<PlanNode> make_merged_fetch_node(PlanNode::Kind kind, const IndexAccesses& parts,
+                                                 double estimated_rows);
+
+// Bytes that sort as the rows of an index scan come, or the other way round if it runs backwards
+// and does not order ties. `scan` is null for rows that are ordered by `values` and key.
+Result<std::string> position_of_row(std::string_view values, std::string_view key,
+                                    const PlanNode* scan);
 
 }  // namespace ashlar

@@ -271,13 +271,6 @@ class Planner {
     if (order_by_key() && wanted() < results_) plans_.back().cost += kEarlyEndRisk * whole_cost;
   }
 
-  static std::unique_ptr<PlanNode> make_index_scan_node(AccessPtr access, IndexOrder order = {}) {
-    auto node = make_plan_node(Kind::kIndexScan, access->entries);
-    node->access = std::move(access);
-    node->order = order;
-    return node;
-  }
-
   static double start_cost(const IndexAccess& access) {
     return kStartCost * static_cast<double>(std::max<std::size_t>(access.bounds.size(), 1));
   }
@@ -318,12 +311,17 @@ class Planner {
     return {};
   }
 
+  // Of the entries. It is 1 for an unsorted query, whose order would change with its plan.
+  double fetched_share(const IndexAccess& access) const {
+    return access.tests_entries() && !spec_.sort.empty() ? kUnknownSelectivity : 1;
+  }
+
   // An index that has only the first sort fields lets the sort end early, if there is a limit.
   void add_sorted_scan(const AccessPtr& access, IndexOrder order, bool covered) {
     add("index " + access->index->name(),
         make_documents(access, spec_.limit == UINT64_MAX ? IndexOrder() : order, covered),
-        access->entries * (kEntryCost + (covered ? 0 : kFetchCost)), start_cost(*access),
-        std::nullopt, covered);
+        access->entries * (kEntryCost + (covered ? 0 : fetched_share(*access) * kFetchCost)),
+        start_cost(*access), std::nullopt, covered);
   }
 
   Status add_index_scan(const AccessPtr& access) {
@@ -351,7 +349,7 @@ class Planner {
     covered = covered || (are_rows && spec_.projection.kind == Projection::Kind::kNothing);
     // Ties are read ahead, and the transaction may change them meanwhile.
     if (order.orders_ties && spec_.may_change) covered = false;
-    double fetched = covered ? 0 : 1;
+    double fetched = covered ? 0 : fetched_share(*access);
     if (are_rows && !spec_.sort.empty())
       fetched *= std::min(
           1.0, static_cast<double>(spec_.limit) / std::max(1.0, std::min(wanted(), results_)));
@@ -363,26 +361,16 @@ class Planner {
     return {};
   }
 
-  static std::unique_ptr<PlanNode> make_key_set(const AccessPtr& access) {
-    auto scan = make_index_scan_node(access);
-    if (access->in_key_order) return scan;
-    return make_plan_node(Kind::kByKey, access->entries, std::move(scan));
-  }
-
   static double key_set_cost(const IndexAccess& access) {
     return start_cost(access) + access.entries * kEntryCost +
            (access.in_key_order ? 0 : sort_cost(access.entries));
   }
 
   void add_key_plan(std::string name, Kind kind, const std::vector<AccessPtr>& parts, double rows) {
-    auto merged = make_plan_node(kind, rows);
     double start = 0;
-    for (const AccessPtr& part : parts) {
-      merged->children.push_back(make_key_set(part));
-      start += key_set_cost(*part);
-    }
-    auto fetch = make_plan_node(Kind::kFetch, rows, std::move(merged));
-    add(std::move(name), std::move(fetch), rows * kFetchCost, start, order_by_key(), false);
+    for (const AccessPtr& part : parts) start += key_set_cost(*part);
+    add(std::move(name), make_merged_fetch_node(kind, parts, rows), rows * kFetchCost, start,
+        order_by_key(), false);
   }
 
   void add_intersection(const std::vector<AccessPtr>& parts) {
@@ -564,7 +552,28 @@ class Planner {
                                       "\" cannot be used for this query" +
                                       (names_no_index() ? kNoSuchIndex : ""));
     }
+    if (spec_.may_fall_back) add_fallbacks(best);
     return std::move(*best);
+  }
+
+  // Only a scan that meets other documents than matches can take far longer than estimated.
+  void add_fallbacks(Plan* plan) const {
+    PlanNode* scan = plan->root.get();
+    while (scan->kind != Kind::kUnion && scan->children.size() == 1)
+      scan = scan->children.front().get();
+    const bool is_scan = scan->kind == Kind::kScan || scan->kind == Kind::kIndexScan;
+    if (!is_scan || scan->skips_values || are_matches(*scan)) return;
+    // A loop expects these plans to show its writes, and to go on after its transaction has ended.
+    if (spec_.is_loop && spec_.limit > 1 && (plan->covered || scan->kind == Kind::kScan)) return;
+    // A read-only database would first have to check that the indexes are complete.
+    if (scan->kind == Kind::kScan && moment_.engine().read_only()) return;
+    for (const AccessPtr& access : accesses_) {
+      const Index& index = *access->index;
+      const bool is_partial = index.options().sparse || !index.filter().matches_everything();
+      if (access != scan->access && (access->has_bounds() || is_partial))
+        scan->fallbacks.push_back({access});
+    }
+    if (!branches_.empty()) scan->fallbacks.push_back(branches_);
   }
 
   const QuerySpec& spec_;

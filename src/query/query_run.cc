@@ -81,6 +81,7 @@ QueryMoment QueryMoment::of(TransactionState& transaction) {
 
 Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec spec, QueryMoment moment,
                                                   bool is_timed) {
+  spec.is_loop = moment.is_loop;
   spec.may_change = moment.may_change;
   for (const auto& index : moment.indexes) {
     if (!spec.after || spec.after->plan != "index " + index->name()) continue;

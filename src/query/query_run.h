@@ -29,6 +29,7 @@ struct QueryMoment {
   std::unique_ptr<const Snapshot> snapshot;
   std::unique_ptr<ReadMoment> reads;
   std::vector<std::shared_ptr<const Index>> indexes;
+  bool is_loop = false;                     // a transaction's find(), whose caller takes the rows
   bool may_change = false;                  // the transaction may write between two rows
   ExpiringReads* expiring_reads = nullptr;  // records the rows, unless it is null
 };

@@ -72,6 +72,7 @@ Result<QuerySpec> QuerySpec::make(std::string_view prefix, std::string_view filt
   spec.skip = options.skip;
   ASHLAR_TRY_ASSIGN(spec.projection, make_projection(options));
   spec.forced_plan = options.plan;
+  spec.may_fall_back = options.plan.empty();
   spec.progress = options.progress;
   if (!options.after.empty()) {
     ASHLAR_TRY_ASSIGN(spec.after, ResumePoint::parse(options.after));

@@ -54,8 +54,10 @@ struct QuerySpec {
   // Only the number of documents with each value or element at the one path is wanted.
   bool counts_values = false;
   bool may_change = false;  // QueryMoment::may_change
+  bool is_loop = false;     // QueryMoment::is_loop
   std::optional<ResumePoint> after;
   std::string forced_plan;
+  bool may_fall_back = true;  // see PlanNode::fallbacks
   std::function<bool(uint64_t looked_at)> progress;
 
   // skip + limit, or UINT64_MAX.

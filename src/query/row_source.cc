@@ -63,6 +63,7 @@ void RunContext::note_row(const Row& row) const {
 }
 
 Status RunContext::count_row(uint64_t rows) const {
+  if (outer != nullptr) return outer->count_row(rows);
   looked_at += rows;
   const bool goes_on =
       looked_at % kRowsBetweenCalls >= rows || !spec.progress || spec.progress(looked_at);
@@ -95,6 +96,8 @@ std::unique_ptr<RowSource> make_step(PlanNode& node, const RunContext& context) 
       return make_sort(node, context);
     case PlanNode::Kind::kLimit:
       return make_limit(node, context);
+    case PlanNode::Kind::kFallback:
+      return make_source(*node.children.front(), context);
   }
   return nullptr;
 }
@@ -117,7 +120,9 @@ Result<bool> Row::parse_parts(const WantedParts& wanted) {
 }
 
 std::unique_ptr<RowSource> make_source(PlanNode& node, const RunContext& context) {
-  return std::make_unique<MeasuredSource>(make_step(node, context), node, context);
+  auto step = std::make_unique<MeasuredSource>(make_step(node, context), node, context);
+  if (node.fallbacks.empty()) return step;
+  return make_fallback(node, context, std::move(step));
 }
 
 }  // namespace ashlar

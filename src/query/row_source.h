@@ -61,6 +61,8 @@ struct RunContext {
   ExpiringReads* expiring_reads = nullptr;  // QueryMoment::expiring_reads
   uint64_t scan = 0;                        // its number there
   mutable uint64_t looked_at = 0;           // documents and entries that scans have met
+  mutable uint64_t fetched = 0;             // documents read by key
+  const RunContext* outer = nullptr;        // of a fallback: the query's, which counts its rows
 
   // To be called for each of them: tells the caller now and then. kAborted if he has enough.
   Status count_row(uint64_t rows = 1) const;
@@ -78,6 +80,9 @@ std::unique_ptr<RowSource> make_index_scan(PlanNode& node, const RunContext& con
 // Some of the node's bounds, one after the other.
 std::unique_ptr<RowSource> make_bounded_scan(PlanNode& node, const RunContext& context,
                                              const std::vector<IndexBounds>& bounds);
+// The rows of `scan`, which is the node's step, until one of the node's fallbacks is cheaper.
+std::unique_ptr<RowSource> make_fallback(PlanNode& node, const RunContext& context,
+                                         std::unique_ptr<RowSource> scan);
 std::unique_ptr<RowSource> make_key_list(const RunContext& context);
 std::unique_ptr<RowSource> make_by_key(PlanNode& node, const RunContext& context);
 std::unique_ptr<RowSource> make_intersection(PlanNode& node, const RunContext& context);

@@ -159,6 +159,21 @@ def test_an_unsorted_page_continues_with_a_shorter_list(db):
     assert len(list(db.find("d:", {"a": {"$in": [2]}}, after=page.resume_token()))) == 10
 
 
+def test_pages_cross_a_long_gap_between_matches(db):
+    ready = [*range(3), *range(7800, 8000)]
+    db.update({f"d:{n:04}": {"due": n // 3, "ready": n < 3 or n >= 7800} for n in range(8000)})
+    db.create_index("due", "d:", "due")
+    db.create_index("ready", "d:", "ready")
+    page = db.find("d:", {"ready": True}, sort="due", limit=2, plan="index due")
+    keys = [key for key, _ in page]
+    while token := page.resume_token():
+        page = db.find("d:", {"ready": True}, sort="due", limit=90, after=token)
+        keys += [key for key, _ in page]
+    assert keys == [f"d:{n:04}" for n in ready]
+    explanation = db.explain("d:", {"ready": True}, sort="due", limit=4)
+    assert explanation.details["documents_read"] < 4 * len(ready)
+
+
 @pytest.mark.modes("guest", "server")
 def test_a_query_reads_only_the_documents_that_it_needs(db):
     db.update({f"d:{n:04}": {"day": n // 10, "n": n, "tags": ["all", f"t{n % 7}"], "text": "x" * 99}

@@ -12,7 +12,6 @@
 #include "commands/data/store_moment.h"
 #include "document/json_order.h"
 #include "document/json_text.h"
-#include "document/number_key.h"
 #include "index/stored_document.h"
 #include "query/grouping.h"
 #include "query/limited_matcher.h"
@@ -111,27 +110,10 @@ std::string describe_order(const Plan& plan, const PlanNode& step) {
   return order;
 }
 
-// After an older release's token, the fields whose ranges are read side by side break ties.
-Result<std::string> position_of_row(const Row& row, const PlanNode* step) {
-  if (step != nullptr && step->order.orders_ties) {
-    const Index& index = *step->access->index;
-    ASHLAR_TRY_ASSIGN(const auto front, index.front_of(row.order, step->order.first_field));
-    ASHLAR_TRY_ASSIGN(const auto values, index.front_of(row.order, step->order.end_field));
-    std::string position(values.substr(front.size()));
-    if (step->order.reverse) invert_from(0, &position);
-    return position.append(row.key);
-  }
-  std::string_view ordered = row.order;
-  for (std::size_t field = 0; step != nullptr && field < step->order.merged_fields; ++field) {
-    ASHLAR_TRY(pass_order_key(&ordered, step->access->index->descending(field)));
-  }
-  return std::string(ordered)
-      .append(row.order, 0, row.order.size() - ordered.size())
-      .append(row.key);
-}
-
 Status document_rows(const Call& call, steps::Query& query, BatchWriter& batch) {
   ASHLAR_TRY_ASSIGN(QuerySpec spec, QuerySpec::make(query.prefix, query.filter, query.query));
+  // The coordinator's plan fixes only the order, so unlike the user's it may fall back.
+  if (!call.args[5].empty()) spec.forced_plan = call.args[5];
   spec.skip = 0;
   spec.limit = batch.most_rows();
   if (!query.has_limit()) spec.page_rows = 0;  // as for one server's page
@@ -145,7 +127,8 @@ Status document_rows(const Call& call, steps::Query& query, BatchWriter& batch) 
   }
   QueryCursor cursor(std::move(started));
   for (; cursor.valid(); cursor.next()) {
-    ASHLAR_TRY_ASSIGN(const std::string position, position_of_row(run.row(), step));
+    ASHLAR_TRY_ASSIGN(const std::string position,
+                      position_of_row(run.row().order, run.row().key, step));
     ASHLAR_TRY(batch.add(position, cursor.resume_token(), run.row().key, cursor.entry().value));
     if (batch.is_full()) break;
   }
@@ -214,7 +197,6 @@ Status rows(Call& call) {
   } else {
     ASHLAR_TRY_ASSIGN(steps::Query query, steps::parse_query(command));
     query.query.after = call.args[4];
-    if (!call.args[5].empty()) query.query.plan = call.args[5];
     using enum steps::QueryKind;
     // The rows of a change are the keys of its matches.
     if (query.kind == kUpdate || query.kind == kDelete) query.query.keys_only = true;
