@@ -2,6 +2,7 @@
 import pytest
 
 from client import Error
+from clocks import Clock, needs_preloading
 from servers import wait_until
 
 # How the key @ is created, and how a transaction reads it.
@@ -108,6 +109,35 @@ def test_a_gateway_updates_documents_that_expire_meanwhile(make_cluster):
                      ["EXEC"]])
     while count := client("ASH.UPDATE", "d:", "true", '{"$inc":{"n":1}}'):
         assert not isinstance(count, Error), count
+
+
+def check_updates_find_a_match(client, *clauses, begin="PING", end="PING"):
+    client.pipeline([["MULTI"], ["SET", "d:stays", '{"a":1}'],
+                     *(["SET", f"d:{n:03}", '{"a":1}', "PX", 1 + n] for n in range(400)), ["EXEC"]])
+    update = ["ASH.UPDATE", "d:", "a = 1", '{"$inc":{"n":1}}', "LIMIT", 1, "RETURNING", *clauses]
+    key = None
+    while key != b"d:stays":
+        replies = client.pipeline([begin.split(), update, [end]])
+        key, _ = replies[2][0] if end == "EXEC" else replies[1]
+        assert len(key) <= len("d:stays"), "it has inserted a document"
+
+
+def test_a_gateway_finds_a_match_while_the_first_ones_expire(make_cluster):
+    [node] = make_cluster(nodes=1, shards=8, gateway=True).start().nodes
+    check_updates_find_a_match(node.gateway())
+    check_updates_find_a_match(node.gateway(), "UPSERT")
+    check_updates_find_a_match(node.gateway(), begin="MULTI", end="EXEC")
+
+
+@needs_preloading
+def test_a_gateway_whose_clock_is_ahead_finds_a_match(make_cluster):
+    cluster = make_cluster(nodes=3, shards=3, gateway=True)
+    for node, seconds in zip(cluster.nodes, (0.04, 0, 0)):  # too little to be corrected
+        node.folder.mkdir(parents=True, exist_ok=True)
+        node.start(env=Clock(node.folder, seconds).environment)
+    cluster.settle()
+    check_updates_find_a_match(cluster.nodes[0].gateway(), begin="ASH.BEGIN DEFERRED",
+                               end="ASH.ROLLBACK")
 
 
 @pytest.mark.parametrize("nodes", [1, pytest.param(3, marks=pytest.mark.long)])

@@ -137,7 +137,13 @@ Result<const Cut*> LockedAccess::cut_for_query(std::string_view prefix) {
   return cut;
 }
 
+// The locks keep the data as it is at a query's snapshots, but not the time. Keys are read there
+// too, so that a document which the query has chosen does not expire before it is changed.
 Responses LockedAccess::send(ByShard<Request> requests) {
+  for (auto& [shard, request] : requests) {
+    if (cut_ && request.verb == Verb::kGet && cut_->snapshots.contains(shard))
+      request.snapshot = cut_->snapshots.at(shard)->token;
+  }
   return wait([&](TakeResponses done) {
     if (span_.coordinator().now_ns() <= locked_ns_ + kLongestHoldNs)
       return span_.call(std::move(requests), std::move(done));

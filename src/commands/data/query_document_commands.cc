@@ -111,7 +111,14 @@ Status find_page(const Call& call, Query& query) {
 Result<std::vector<std::string>> find_matching_keys(const Call& call, Query& query) {
   if (!call.store.is_local()) {
     ASHLAR_TRY_ASSIGN(auto chosen, call.session.guard->find_matches(call));
-    if (chosen) return std::move(*chosen);
+    // If a shard's clock lags, its choice may have expired here, and the scan below has to choose.
+    bool is_usable = chosen.has_value();
+    if (is_usable && query.wants_document && !chosen->empty()) {
+      Object first;
+      ASHLAR_TRY(call.store.load({0, chosen->front()}, &first));
+      is_usable = first.exists();
+    }
+    if (is_usable) return std::move(*chosen);
   }
   query.query.keys_only = true;
   const DocumentRange found =
