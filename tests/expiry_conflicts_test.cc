@@ -145,6 +145,67 @@ TEST_F(ExpiryConflicts, TransactRunsAgainWithoutTheKey) {
   EXPECT_EQ(renewed.code(), StatusCode::kNotFound);
 }
 
+// [TXN-7] The first attempt that asks for the write turn.
+constexpr int kConflictsWithTurn = 5;
+
+TEST_F(ExpiryConflicts, TransactCommitsAmongKeysThatExpireDuringEachAttempt) {
+  for (int number = 1000; number < 3000; ++number) {
+    ASSERT_OK(database_->set("due:" + std::to_string(number), "{}",
+                             {.durability = {}, .ttl = std::chrono::seconds(number - 999)}));
+  }
+  const std::map<std::string, std::function<Status(Transaction&)>> bodies = {
+      {"list", [](auto& tx) { return tx.set("n", tx.keys("due:", false, 10).to_vector().at(9)); }},
+      {"read", [](auto& tx) { return tx.set("n", tx.get(tx.find_one("due:", "")->key).value()); }},
+      {"update", [](auto& tx) { return tx.update_one("due:", "", R"({"n":1})").status(); }},
+      {"delete", [](auto& tx) { return tx.delete_where("due:", "", {.limit = 10}).status(); }}};
+  for (const auto& [name, body] : bodies) {
+    SCOPED_TRACE(name);
+    int attempts = 0;
+    EXPECT_OK(database_->transact([&](Transaction& tx) {
+      ++attempts;
+      Status status = body(tx);
+      env_.advance(std::chrono::seconds(20));
+      return status;
+    }));
+    EXPECT_EQ(attempts, kConflictsWithTurn + 1);
+  }
+}
+
+// The lease's holder takes the ticket, and so does a rival who has seen neither lease nor ticket.
+TEST_F(ExpiryConflicts, AnAttemptWithTheTurnDoesNotPrecedeAWriterThatSawTheExpiry) {
+  for (const bool by_name : {true, false}) {
+    grant_lease();
+    Transaction holder = database_->begin_after(kConflictsWithTurn);
+    ASSERT_TRUE(by_name ? holder.get(kLease).ok() : holder.find_one("doc:", "n = 7").ok());
+    ASSERT_OK(holder.set("ticket", "holder"));
+    env_.advance(kLifetime);  // which also ends the turn
+    Transaction rival = database_->begin();
+    ASSERT_FALSE(rival.exists(kLease).value() || rival.exists("ticket").value());
+    ASSERT_OK(rival.set("other ticket", "rival"));
+    ASSERT_OK(rival.commit());
+    EXPECT_CODE(holder.commit(), kConflict);
+  }
+}
+
+TEST_F(ExpiryConflicts, AWriterThatSawTheExpiryFollowsAnAttemptWithTheTurn) {
+  Transaction holder = database_->begin_after(kConflictsWithTurn);
+  ASSERT_OK(holder.get(kLease));
+  ASSERT_OK(holder.set("ticket", "holder"));
+  env_.advance(kLifetime);
+  Transaction rival = database_->begin();
+  ASSERT_FALSE(rival.exists(kLease).value() || rival.exists("ticket").value());
+  ASSERT_OK(rival.set("other ticket", "rival"));
+  ASSERT_OK(holder.commit());
+  EXPECT_CODE(rival.commit(), kConflict);
+}
+
+TEST_F(ExpiryConflicts, AnAttemptWithTheTurnDoesNotBringALeaseBack) {
+  Transaction tx = database_->begin_after(kConflictsWithTurn);
+  ASSERT_OK(tx.persist(kLease));
+  env_.advance(kLifetime);
+  EXPECT_CODE(tx.commit(), kConflict);
+}
+
 TEST_F(ExpiryConflicts, KeysThatWereNotReadFromTheSnapshotMayExpire) {
   ASSERT_OK(database_->set("blind", "old", {.durability = {}, .ttl = kLifetime}));
   Transaction tx = database_->begin();

@@ -439,14 +439,14 @@ bool Link::request_turn(milliseconds time) {
 }
 
 void Link::end_turn() {
-  if (!turn_id_.empty()) request_turn({});
+  if (std::exchange(has_turn_, false)) request_turn({});
   turn_id_.clear();
 }
 
 Status Link::begin_after(int conflicts, const TransactionOptions& options) {
   if (const milliseconds turn = turn_after(conflicts); turn.count() > 0) {
     turn_id_ = std::to_string(1 + real_env()->random() % INT64_MAX);
-    if (!request_turn(turn)) turn_id_.clear();
+    has_turn_ = request_turn(turn);  // ASH.BEGIN names it in any case [TXN-7]
   }
   // The reads of a deferred transaction can conflict, so it might never get to its end.
   Status status =

@@ -127,7 +127,8 @@ class Link {
   std::unique_ptr<client::Router> router_;
   std::unique_ptr<client::Connection> pinned_;  // of the open or the last transaction
   std::optional<OpenTransaction> transaction_;
-  std::string turn_id_;  // of the write turn that it holds, or empty
+  std::string turn_id_;  // of the write turn that it has asked for, or empty
+  bool has_turn_ = false;
   int selected_;
   bool is_gateway_ = false;
   bool may_leave_ = false;  // see client::ConnectionOptions

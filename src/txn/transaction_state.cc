@@ -54,6 +54,7 @@ void TransactionState::end() {
 
 void TransactionState::adopt_turn() {
   has_turn_ = true;
+  allow_backdating(true);
   engine_.write_turn().hand_over(WriteTurn::this_thread(), reinterpret_cast<uintptr_t>(this));
 }
 
@@ -385,6 +386,7 @@ Status TransactionState::join(TransactionState* group) {
 }
 
 Status TransactionState::validate_after(TransactionState* group) {
+  if (!group->writes_.empty()) may_backdate_ = false;  // [TXN-7]
   // An empty commit runs pass() and writes nothing.
   BegunCommit empty(engine_, engine_.write_rules());
   ASHLAR_TRY(engine_.write_directly(this, &*empty));
@@ -412,7 +414,9 @@ Status TransactionState::pass(const LatestState& latest, Commit*) {
   if (hold_.clock_ms > engine_.clock().latest_ms() && !engine_.clock().follows())
     return Status::conflict("the clock was set back meanwhile; run the transaction again");
   ASHLAR_TRY(validate(latest));
-  ASHLAR_TRY(validate_expiry());
+  const bool is_alone =
+      !latest.has_commits_since(sequence()) || ASHLAR_MUTANT("backdated-past-commits");
+  ASHLAR_TRY(validate_expiry(may_backdate_ && is_alone));
   return young();
 }
 
@@ -439,16 +443,17 @@ Status TransactionState::validate_flushed() {
   return outcome;
 }
 
-// [TXN-5] [TXN-6]
-Status TransactionState::validate_expiry() const {
+// [TXN-5] [TXN-6] [TXN-7]
+Status TransactionState::validate_expiry(bool is_backdated) const {
   if (!first_expiry_.exists() && !expiring_reads_.has_named()) return {};
   const uint64_t now_ms = engine_.now_ms();
-  ASHLAR_TRY(expiring_reads_.check_named(now_ms));
+  if (!is_backdated) ASHLAR_TRY(expiring_reads_.check_named(now_ms));
   if (now_ms < first_expiry_.deadline_ms()) return {};
   ASHLAR_TRY_ASSIGN(const std::vector<Extension> extensions, extent() == validated_extent_
                                                                  ? validated_extensions_
                                                                  : find_extensions(now_ms));
-  for (const auto& [key, old_expiry, new_expiry] : extensions) {
+  for (const auto& [key, old_expiry, new_expiry, is_written] : extensions) {
+    if (is_backdated && !is_written) continue;
     if (has_expired(old_expiry, now_ms) && !has_expired(new_expiry, now_ms))
       return expiry_conflict(key);
   }
@@ -480,7 +485,7 @@ Result<std::vector<TransactionState::Extension>> TransactionState::find_extensio
     const uint64_t old_deadline_ms = deadline_of(found.expires_at_ms);
     const uint64_t new_expiry = number < written ? writes_.find(key)->expires_at_ms : 0;
     if (old_deadline_ms != 0 && !has_expired(new_expiry, old_deadline_ms))
-      extensions.push_back({key, found.expires_at_ms, new_expiry});
+      extensions.push_back({key, found.expires_at_ms, new_expiry, number < written});
   }
   return extensions;
 }

@@ -32,6 +32,10 @@ namespace ashlar {
 //         age is therefore looked at behind each read, too.
 // [TXN-5] With set_validates_expiry(), a commit conflicts if it would bring back an entry that it
 //         has read and that has expired since. A serializable one also follows [TXN-6].
+// [TXN-7] After allow_backdating(), [TXN-6] is waived if no other commit follows the snapshot. No
+//         writer can then have committed on the strength of a later expiry, so among writers the
+//         transaction is serialized at the time of its snapshot. [TXN-5] holds regardless, since a
+//         reader may have seen the entry gone.
 //
 // Ownership: the Transaction's, and shared by its cursors, which may outlive that. The engine must
 //            outlive the cursors and the transaction's end. Later calls do not touch it.
@@ -52,8 +56,11 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   // It records its reads by name there. The callers of new_cursor() record the rows that they show.
   ExpiringReads& expiring_reads() { return expiring_reads_; }
 
+  // [TXN-7] For an attempt that has asked for the write turn, whether or not it has got it.
+  void allow_backdating(bool is_allowed) { may_backdate_ = is_allowed; }
+
   // Takes over the calling thread's write turn, if it has one, until the transaction ends. Any
-  // thread can then commit it.
+  // thread can then commit it. It implies allow_backdating().
   void adopt_turn();
   // Gives that turn to the calling thread, which must be the one that ends the transaction.
   void lend_turn();
@@ -193,13 +200,14 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   uint64_t extent() const { return reads_.bytes() + writes_.changes() + expiring_reads_.changes(); }
   Status validate(const LatestState& latest) const;
   Status validate_writes(const LatestState& latest, SequenceNumber since) const;
-  Status validate_expiry() const;
+  Status validate_expiry(bool is_backdated) const;
   // A key that it has read, and whose life it extends. The rows of partial scans count as extended
   // for ever.
   struct Extension {
     std::string_view key;
     uint64_t old_expiry;
     uint64_t new_expiry;
+    bool is_written;
   };
   Result<std::vector<Extension>> find_extensions(uint64_t now_ms) const;
   void end();
@@ -227,6 +235,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   bool was_logged_ = false;
   bool validates_expiry_ = false;
   bool has_turn_ = false;
+  bool may_backdate_ = false;
   bool has_own_hold_ = true;
 };
 

@@ -140,6 +140,41 @@ def test_a_gateway_whose_clock_is_ahead_finds_a_match(make_cluster):
                                end="ASH.ROLLBACK")
 
 
+def check_attempts_with_the_turn(connect, connect_rival):
+    """The rival sees that the lease is gone, and writes in other slots than the holder."""
+    holder, rival = connect(), connect_rival()
+
+    def commit_after_expiry(command, rival_commits):
+        def reads_before_expiry():
+            holder.pipeline([["ASH.ROLLBACK"], ["SET", "{t}lease", 1, "PX", 150],
+                             ["ASH.BEGIN", "TURN", 7], ["SET", "{t}ticket", 1]])
+            return holder("GET", "{t}lease")
+
+        wait_until(reads_before_expiry)
+        holder(*command)
+        wait_until(lambda: rival("EXISTS", "{t}lease") == 0)
+        if rival_commits:
+            assert rival.pipeline([["ASH.BEGIN"], ["EXISTS", "{t}lease"], ["SET", "{b}ticket", 1],
+                                   ["ASH.COMMIT"]]) == ["OK", 0, "OK", "OK"]
+        return holder("ASH.COMMIT").split()[0]
+
+    # A commit of the server's own may cost an attempt.
+    assert "OK" in (commit_after_expiry(["ASH.PREFIX", "{t}", "LIMIT", 9], False) for _ in range(5))
+    assert commit_after_expiry(["PING"], True) == "TXCONFLICT"
+    assert commit_after_expiry(["PERSIST", "{t}lease"], False) == "TXCONFLICT"
+
+
+def test_an_attempt_with_the_turn_outlives_its_keys_unless_another_commits(server):
+    check_attempts_with_the_turn(server.connect, server.connect)
+
+
+def test_an_attempt_with_the_turn_notices_a_commit_on_any_shard(make_cluster):
+    [node] = make_cluster(nodes=1, shards=8, gateway=True).start().nodes
+    assert node.gateway()("DBSIZE") == 0  # waits for the shards
+    check_attempts_with_the_turn(node.gateway, node.gateway)
+    check_attempts_with_the_turn(node.connect, node.gateway)
+
+
 @pytest.mark.parametrize("nodes", [1, pytest.param(3, marks=pytest.mark.long)])
 def test_only_whole_scans_commit_in_a_cluster(make_cluster, nodes):
     cluster = make_cluster(nodes=nodes, shards=1).start()

@@ -53,3 +53,16 @@ def test_a_task_gets_its_turn_while_rivals_occupy_all_threads(db):
 
     shared = ashlar.aio.Database(db)
     asyncio.run(main())
+
+
+def test_transact_commits_while_listed_keys_expire_in_each_attempt(db):
+    with db.transaction() as tx:
+        for number in range(3000):
+            tx.set(f"lease:{number:04}", 1, ttl=(1 + number) * BODY_SECONDS / 2)
+
+    def body(tx):
+        tx["oldest"] = list(tx.keys("lease:", limit=10))
+        time.sleep(BODY_SECONDS)
+
+    db.transact(body)
+    assert len(db["oldest"]) == 10

@@ -78,6 +78,11 @@ class LockTable {
   bool is_named(const LockSet& locks) const;
   bool holds(Token branch) const;
   bool has_committing() const;
+  // Nullopt while a branch holds locks. Two results are equal only if none did between the calls.
+  std::optional<uint64_t> idle_period() const {
+    const Locked lock(mutex_);
+    return obstacles_ == 0 ? std::optional(obstacle_changes_) : std::nullopt;
+  }
 
   // --- Cuts ---
 
@@ -124,6 +129,7 @@ class LockTable {
   bool blocks(const LockSet& locks, bool is_in_batch) const ASHLAR_REQUIRES(mutex_);
   void count_obstacles() ASHLAR_REQUIRES(mutex_) {
     obstacles_ = holders_.size() + (is_open_ ? 0 : 1);
+    ++obstacle_changes_;
   }
 
   const std::function<void()> turn_ended_;
@@ -134,6 +140,7 @@ class LockTable {
 
   mutable Mutex mutex_;
   bool is_open_ ASHLAR_GUARDED_BY(mutex_) = false;
+  uint64_t obstacle_changes_ ASHLAR_GUARDED_BY(mutex_) = 0;
   std::map<Token, Holder> holders_ ASHLAR_GUARDED_BY(mutex_);
   // Each with the pointer that its command holds, which expires when the turn ends.
   std::vector<std::pair<std::shared_ptr<Turn>, std::weak_ptr<Turn>>> turns_

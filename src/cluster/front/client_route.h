@@ -76,6 +76,7 @@ struct ClientRoute final : redis::RouterSession {
   uint64_t lock_timeout_ns = kRequestTimeoutNs;
   // What its open transaction has used, if that passes the locks key by key.
   std::optional<LockSet> transaction_keys;
+  std::optional<uint64_t> transaction_idle_period;  // LockTable::idle_period() at its start
   // The groups whose leadership was confirmed after the present requests had arrived.
   std::vector<GroupId> confirmed;
   GroupId confirming = 0;

@@ -140,6 +140,12 @@ Result<bool> pass_locks_in_transaction(redis::Client& client, const redis::Venue
   const bool begins = !client.transaction->group;
   const bool is_under_way = !begins && !use.writes;
   if (begins) used.reset();
+  if (client.transaction->turn_id != 0 && !is_under_way) {
+    // [TXN-7] A transaction across shards that has read here leaves no commit, but takes locks.
+    std::optional<uint64_t>& period = route_of(client).transaction_idle_period;
+    if (begins) period = locks.idle_period();
+    client.transaction->state->allow_backdating(period && period == locks.idle_period());
+  }
   if (is_under_way && !used) return true;
   LockSet wanted = slots_in_use(route_of(client).found, use);
   if (used && use.writes) {

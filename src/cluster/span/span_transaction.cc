@@ -21,6 +21,7 @@ GatewayTransaction::GatewayTransaction(Parts parts, const redis::OpenTransaction
       is_serializable_(options.is_serializable),
       is_read_only_(options.is_read_only),
       has_immediate_uniqueness_(options.has_immediate_uniqueness),
+      may_backdate_(options.turn_id != 0 && !options.is_deferred),
       begun_ns_(parts_.coordinator.now_ns()),
       access_(std::move(access)),
       backend_(std::make_shared<SpanBackend>(access_.get(), 0, parts_.memory_limit)) {
@@ -42,7 +43,8 @@ Status GatewayTransaction::check_writes(std::size_t count_before) {
   return check_unique_values(*access_, backend_->writes(), false, &operations);
 }
 
-void GatewayTransaction::add_checks(const LockedAccess& locked, ByShard<Request>* requests) const {
+void GatewayTransaction::add_checks(const LockedAccess& locked, CommitMode mode,
+                                    ByShard<Request>* requests) const {
   if (locked.all_shards() != access_->all_shards()) return;  // check_cut() fails
   const auto check_on = [&](int shard) -> Request& {
     Request& request = (*requests)[shard];
@@ -55,6 +57,14 @@ void GatewayTransaction::add_checks(const LockedAccess& locked, ByShard<Request>
   }
   for (const auto& [scan, slots] : access_->scans()) {
     for (const int shard : access_->shards_of(slots)) check_on(shard).ranges.push_back(*scan);
+  }
+  if (mode == CommitMode::kBackdated && !ASHLAR_MUTANT("backdated-past-commits")) {
+    for (const int shard : access_->all_shards()) {
+      std::vector<KeyRange>& ranges = check_on(shard).ranges;
+      ranges.push_back({"", std::string(kSystemKeysBegin)});
+      ranges.push_back({std::string(redis::kMemberPrefix), end_of_prefix(redis::kDatabasePrefix)});
+      ranges.push_back({std::string(kSystemKeysEnd), ""});
+    }
   }
   if (is_serializable_) return;
   backend_->for_each_operation([&](int shard, const WriteSet::Write& write) {
@@ -110,21 +120,29 @@ Status GatewayTransaction::fetch_scanned_deadlines() {
   return backend_->prefetch(keys, false);
 }
 
-// [TXN-5] [TXN-6]
-Status GatewayTransaction::check_cut(const LockedAccess& locked) const {
+Status GatewayTransaction::check_unexpired(const std::vector<std::string_view>& keys,
+                                           uint64_t now_ms) const {
+  for (const std::string_view key : keys) {
+    const StoredRow* const read = access_->find_fetched(key);
+    if (read != nullptr && read->exists && has_expired(read->expiry, now_ms))
+      return expiry_conflict(key);
+  }
+  return {};
+}
+
+// [TXN-5] [TXN-6] [TXN-7]
+Status GatewayTransaction::check_cut(const LockedAccess& locked, CommitMode mode) {
   if (locked.all_shards() != access_->all_shards())
     return Status::conflict("a shard was split; run the transaction again");
   if (!ASHLAR_MUTANT("cut-reads-not-checked")) ASHLAR_TRY(locked.change());
-  ASHLAR_TRY(backend_->expiring_reads().check_named(locked.now_ms()));
-  std::vector<std::string_view> keys = backend_->expiring_reads().partial_rows();
-  std::ranges::copy(backend_->writes().keys_alive_at(locked.now_ms()), std::back_inserter(keys));
-  for (const std::string_view key : keys) {
-    const StoredRow* const read = access_->find_fetched(key);
-    if (read != nullptr && read->exists && has_expired(read->expiry, locked.now_ms())) {
-      return expiry_conflict(key);
-    }
-  }
-  return {};
+  const uint64_t now_ms = locked.now_ms();
+  ASHLAR_TRY(check_unexpired(backend_->writes().keys_alive_at(now_ms), now_ms));
+  if (mode == CommitMode::kBackdated) return {};
+  const ExpiringReads& reads = backend_->expiring_reads();
+  Status status = reads.check_named(now_ms);
+  if (status.ok()) status = check_unexpired(reads.partial_rows(), now_ms);
+  has_expired_reads_ = !status.ok();
+  return status;
 }
 
 // Reads alone are those of the cut.
@@ -134,22 +152,26 @@ Status GatewayTransaction::commit() {
   ASHLAR_TRY(fetch_scanned_deadlines());
   ASHLAR_TRY(backend_->claim_written());
   const bool shares_prefixes = access_->claimed().needs_all_slots();
-  const Status status = run_commit(shares_prefixes);
+  Status status = run_commit(shares_prefixes ? CommitMode::kSharedPrefixes : CommitMode::kPlain);
   // The value's owner is in no footprint, so its deletion may have committed already.
-  return shares_prefixes && status.is(StatusCode::kDuplicate) ? run_commit(false) : status;
+  if (shares_prefixes && status.is(StatusCode::kDuplicate)) status = run_commit(CommitMode::kPlain);
+  const bool backdates = may_backdate_ && has_expired_reads_ && status.is(StatusCode::kConflict);
+  return backdates ? run_commit(CommitMode::kBackdated) : status;
 }
 
-Status GatewayTransaction::run_commit(bool shares_prefixes) {
+Status GatewayTransaction::run_commit(CommitMode mode) {
+  bool shares_prefixes = mode == CommitMode::kSharedPrefixes;
   SpanJob job{.locks = access_->claimed(), .anchor = choose_anchor()};
   job.locks.add_anchor(job.anchor);
+  if (mode == CommitMode::kBackdated) job.locks.covers_shard = true;
   job.add_checks = [&](const LockedAccess& locked, ByShard<Request>* requests) {
-    add_checks(locked, requests);
+    add_checks(locked, mode, requests);
     if (shares_prefixes) add_footprints(requests);
   };
   job.body = [&](const LockedAccess& locked, SpanWork* work) {
     shares_prefixes = false;  // or two attempts might keep each other from further locks for ever
     *work = {"+OK\r\n", 0, backend_};
-    return check_cut(locked);
+    return check_cut(locked, mode);
   };
   if (parts_.new_observer) job.observer = parts_.new_observer();
   WriteId id = parts_.lanes.take();

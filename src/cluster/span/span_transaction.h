@@ -42,20 +42,26 @@ class GatewayTransaction final : public redis::SpanTransaction {
   Status commit() override;
 
  private:
-  void add_checks(const LockedAccess& locked, ByShard<Request>* requests) const;
+  // kBackdated locks all shards, and checks that none has had a write since the cut [TXN-7].
+  enum class CommitMode : unsigned char { kPlain, kSharedPrefixes, kBackdated };
+
+  void add_checks(const LockedAccess& locked, CommitMode mode, ByShard<Request>* requests) const;
   void add_footprints(ByShard<Request>* requests) const;
   int choose_anchor() const;
-  Status run_commit(bool shares_prefixes);
+  Status run_commit(CommitMode mode);
   Status fetch_scanned_deadlines();
-  Status check_cut(const LockedAccess& locked) const;
+  Status check_cut(const LockedAccess& locked, CommitMode mode);
+  Status check_unexpired(const std::vector<std::string_view>& keys, uint64_t now_ms) const;
 
   const Parts parts_;
   const bool is_serializable_;
   const bool is_read_only_;
   const bool has_immediate_uniqueness_;
+  const bool may_backdate_;
   const uint64_t begun_ns_;
   const std::unique_ptr<CutAccess> access_;
   const std::shared_ptr<SpanBackend> backend_;
+  bool has_expired_reads_ = false;  // a commit has failed only because of [TXN-6]
 };
 
 }  // namespace ashlar::cluster

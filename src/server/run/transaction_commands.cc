@@ -122,6 +122,8 @@ void open_state(const ServerState& state, const Client& client, OpenTransaction*
           .immediate_uniqueness = open->has_immediate_uniqueness},
       &DatabaseInternals::indexes(shard.database()));
   open->state->set_validates_expiry(true);
+  // In a cluster, the shard's locks decide, since a writer may commit on other shards only.
+  open->state->allow_backdating(open->turn_id != 0 && state.router == nullptr);
   open->lease = std::make_shared<Shard::Lease>(shard.share());
   open->shard = &shard;
 }
