@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <string>
 
 namespace ashlar {
 namespace {
@@ -28,7 +29,26 @@ std::chrono::milliseconds turn_after(int conflicts) {
 
 void BackOff::pause() {
   engine_.env().sleep(pause_after(++conflicts_, engine_.env()));
-  engine_.go_first(turn_after(conflicts_));
+  const std::chrono::milliseconds turn = turn_after(conflicts_);
+  engine_.go_first(turn.count() > 0 ? std::max(turn, needed_turn_) : turn);
+}
+
+Status BackOff::check_query_retry(uint64_t begun_ns) {
+  constexpr int kMaximumConflicts = 100;
+  // An attempt that is longer than any turn commits only by luck.
+  constexpr int kMinimumLongAttempts = 2;
+  constexpr std::chrono::seconds kLongAttemptsTimeout{5};
+  const auto time = std::chrono::duration_cast<std::chrono::milliseconds>(
+      std::chrono::nanoseconds(engine_.env().monotonic_ns() - begun_ns));
+  needed_turn_ = 2 * time;
+  attempts_time_ += time;
+  const bool is_hopeless = time > WriteTurn::kLongest && ++long_attempts_ >= kMinimumLongAttempts &&
+                           attempts_time_ >= kLongAttemptsTimeout;
+  if (conflicts_ < kMaximumConflicts && !is_hopeless) return {};
+  return Status::conflict("other commits changed the query's documents during each of " +
+                          std::to_string(conflicts_ + 1) +
+                          " attempts, and nothing was written; use in_batches (CLI: --in-batches), "
+                          "or an index that narrows the query");
 }
 
 }  // namespace ashlar

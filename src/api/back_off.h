@@ -25,11 +25,18 @@ class BackOff {
   // To be called behind each that met another transaction. Waits, at most 20 ms at a time, and from
   // the fifth time on has others wait for this thread's next commit (db/write/write_turn.h).
   void pause();
-  int conflicts() const { return conflicts_; }
+  // For an update_where or delete_where whose attempt, begun at that monotonic time, has had a
+  // conflict. kConflict, with advice, if it should not be tried again. Otherwise the next turn will
+  // cover such an attempt, if any turn can.
+  Status check_query_retry(uint64_t begun_ns);
 
  private:
   Engine& engine_;
   int conflicts_ = 0;
+  // From check_query_retry().
+  int long_attempts_ = 0;
+  std::chrono::milliseconds attempts_time_{0};
+  std::chrono::milliseconds needed_turn_{0};
 };
 
 }  // namespace ashlar

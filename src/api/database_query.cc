@@ -1,6 +1,7 @@
 // The queries of Database, and those of Transaction.
 #include <type_traits>
 
+#include "api/back_off.h"
 #include "api/database_internals.h"
 #include "api/database_parts.h"
 #include "ashlar/database.h"
@@ -11,6 +12,7 @@
 #include "query/grouping.h"
 #include "query/listed_keys.h"
 #include "query/query_calls.h"
+#include "query/query_range_filter.h"
 #include "query/update_text.h"
 #include "txn/range_cursor.h"
 #include "txn/range_handle.h"
@@ -58,6 +60,10 @@ Outcome run_at(QueryMoment moment, const rpc::Call& call) {
 }
 
 Changed change_in(TransactionState& state, const rpc::Call& call) {
+  // [TXN-8] The result depends only on the documents that match.
+  const auto end_filter = [](TransactionState* filtered) { filtered->filter_ranges(nullptr); };
+  const std::unique_ptr<TransactionState, decltype(end_filter)> filtered(&state, end_filter);
+  state.filter_ranges(std::make_shared<QueryRangeFilter>(call.value));
   rpc::Updated updated;
   if (call.method == Method::kDeleteWhere) {
     ASHLAR_TRY_ASSIGN(updated.documents,
@@ -153,6 +159,20 @@ Changed change_on(const Transaction& transaction, const rpc::Call& call) {
   return run_on<Changed>(transaction, call);
 }
 
+Changed change_until_committed(Database& database, const rpc::Call& call) {
+  const char* const owner = call.method == Method::kDeleteWhere ? "delete_where" : "update_where";
+  Engine& engine = DatabaseInternals::engine(database);
+  ASHLAR_TRY(engine.check_process());
+  for (BackOff back_off(engine);; back_off.pause()) {
+    const uint64_t begun_ns = engine.env().monotonic_ns();
+    Transaction transaction = database.begin({.owner = owner});
+    Changed changed = run_on<Changed>(DatabaseInternals::ignoring_expiry(transaction), call);
+    const Status status = changed.ok() ? transaction.commit() : changed.status();
+    if (!status.is(StatusCode::kConflict)) return status.ok() ? std::move(changed) : status;
+    ASHLAR_TRY(back_off.check_query_retry(begun_ns));
+  }
+}
+
 Changed change_on(Database& database, const rpc::Call& call) {
   if (call.snapshot != nullptr)
     return Status::invalid_argument("documents are changed as they are now, not as of a snapshot");
@@ -161,12 +181,8 @@ Changed change_on(Database& database, const rpc::Call& call) {
   if (const Transaction* bound =
           delegate == nullptr ? DatabaseInternals::bound_for_write(database) : nullptr)
     return run_on<Changed>(*bound, call);
-  const auto body = [&](Transaction& tx) {
-    return run_on<Changed>(DatabaseInternals::ignoring_expiry(tx), call);
-  };
-  const char* const owner = call.method == Method::kDeleteWhere ? "delete_where" : "update_where";
   Changed changed = delegate != nullptr ? run_through<Changed>(*delegate, call)
-                                        : database.transact(body, {.owner = owner});
+                                        : change_until_committed(database, call);
   return changed.ok() ? std::move(changed) : advise_batches(call.value, changed.status());
 }
 

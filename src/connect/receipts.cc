@@ -15,8 +15,6 @@ constexpr std::string_view kReceiptPrefix = "\xff\xff\x0c";
 constexpr uint64_t kReceiptFormat = 5;
 static_assert(kReceiptFormat <= kNewestFormatOfReads);  // [FMT-3] A change feed enables receipts.
 constexpr std::chrono::hours kReceiptLifetime{24};
-// As in Database::update_where(). Other writes are tried until they succeed.
-constexpr int kMaximumQueryConflicts = 100;
 
 std::string key_of_slot(uint64_t slot) {
   std::string key(kReceiptPrefix);
@@ -68,9 +66,11 @@ Result<Answer> ReceiptStore::write(const Call& call) {
     ASHLAR_TRY(engine.expiry_of(call.write.ttl).status());
   }
   for (BackOff back_off(engine);; back_off.pause()) {
+    const uint64_t begun_ns = engine.env().monotonic_ns();
     Result<Answer> answer = attempt(call);
-    const bool is_last = call.query != nullptr && back_off.conflicts() == kMaximumQueryConflicts;
-    if (!answer.status().is(StatusCode::kConflict) || is_last) return answer;
+    if (!answer.status().is(StatusCode::kConflict)) return answer;
+    // Other writes are tried until they succeed.
+    if (call.query != nullptr) ASHLAR_TRY(back_off.check_query_retry(begun_ns));
   }
 }
 

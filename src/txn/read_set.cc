@@ -82,6 +82,7 @@ void ReadSet::add_key(std::string_view key) {
 void ReadSet::widen_to(std::string_view key) {
   ReadRange*& range = is_system_key(key) ? further_system_keys_ : further_user_keys_;
   if (range == nullptr) range = add_range();
+  range->filter = nullptr;  // it stands for keys that were read by name
   if (!range->touched || key < range->from) range->from = key;
   if (key >= range->to) range->to.assign(key).push_back('\0');
   range->touched = true;
@@ -95,7 +96,8 @@ KeyRanges ReadSet::joined_ranges() const {
   return joined;
 }
 
-Status ReadSet::validate(const LatestState& latest, SequenceNumber since) const {
+Status ReadSet::validate(const LatestState& latest, SequenceNumber since,
+                         const PassesFilter& passes) const {
   if (!latest.has_commits_since(since)) return {};
   ReadAhead ahead(keys_.size(), [&](std::size_t i) {
     static_cast<void>(latest.changed(keys_[i].key, keys_[i].hash, since).ok());
@@ -106,7 +108,17 @@ Status ReadSet::validate(const LatestState& latest, SequenceNumber since) const 
   }
   if (ASHLAR_MUTANT("ranges-not-validated")) return {};
   // Who takes one entry after the other out of a queue has read its beginning each time.
-  for (const auto& [from, to] : joined_ranges()) {
+  KeyRanges unfiltered;
+  for (const auto& range : ranges_) {
+    if (!range->touched) continue;
+    if (range->filter == nullptr || !passes || is_system_key(range->from)) {
+      unfiltered.add(range->from, range->to);
+      continue;
+    }
+    const auto is_ignored = [&](std::string_view key) { return !passes(*range->filter, key); };
+    ASHLAR_TRY(check_range_unchanged(latest, range->from, range->to, since, is_ignored));
+  }
+  for (const auto& [from, to] : unfiltered) {
     ASHLAR_TRY(check_range_unchanged(latest, from, to, since));
   }
   return {};

@@ -1,11 +1,13 @@
 // What a transaction has read: the keys and the ranges, present or not.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <memory_resource>
 #include <string>
 #include <string_view>
 #include <unordered_set>
+#include <utility>
 #include <vector>
 
 #include "base/byte_arena.h"
@@ -16,16 +18,29 @@ namespace ashlar {
 
 class WriteSet;
 
+// [TXN-8] The reader of a filtered range has used only the entries that pass the filter. So a
+// change
+//         there is no conflict if its key passes neither at the snapshot nor at the commit.
+class RangeFilter {
+ public:
+  virtual ~RangeFilter() = default;
+  // Takes a user's key, and runs under the commit lock. True if in doubt.
+  virtual bool may_pass(std::string_view key, std::string_view value) = 0;
+};
+
 // A range as far as it was consumed: [from, to), empty `to` for no end.
 struct ReadRange {
   std::string from;
   std::string to;
-  bool touched = false;  // something, or the absence of it, was seen
+  bool touched = false;                   // something, or the absence of it, was seen
+  std::shared_ptr<RangeFilter> filter{};  // may be null
 };
 
 // Threads: one at a time.
 class ReadSet {
  public:
+  using PassesFilter = std::function<bool(RangeFilter& filter, std::string_view key)>;
+
   void add_key(std::string_view key);
   // Beyond this many bytes, further keys only widen a range, which can cause false conflicts.
   void limit_keys(std::size_t bytes) { key_limit_ = bytes; }
@@ -34,15 +49,20 @@ class ReadSet {
   // `bound_bytes`: of the cursor's bounds.
   ReadRange* add_range(std::size_t bound_bytes = 0) {
     key_bytes_ += bound_bytes;
-    return ranges_.emplace_back(std::make_unique<ReadRange>()).get();
+    ranges_.emplace_back(std::make_unique<ReadRange>())->filter = filter_;
+    return ranges_.back().get();
   }
+  // For the ranges that are added from now on.
+  void set_filter(std::shared_ptr<RangeFilter> filter) { filter_ = std::move(filter); }
   // About how much memory it takes.
   std::size_t bytes() const { return key_bytes_ + ranges_.size() * kBytesPerRange; }
   // Where ranges have looked, each key in one of them only. Valid until a cursor moves.
   KeyRanges joined_ranges() const;
 
   // Ok if nothing of it was changed by a commit later than `since`; else kConflict with a key.
-  Status validate(const LatestState& latest, SequenceNumber since) const;
+  // Without `passes`, filters are not used.
+  Status validate(const LatestState& latest, SequenceNumber since,
+                  const PassesFilter& passes = {}) const;
   // Ok if none of the uncommitted `writes` changes it; else kConflict with a key.
   Status validate(const WriteSet& writes) const;
 
@@ -72,6 +92,7 @@ class ReadSet {
   std::pmr::vector<Key> keys_{&bytes_};  // distinct
   std::unique_ptr<KeySet> many_keys_;    // the same, once they are many
   std::vector<std::unique_ptr<ReadRange>> ranges_;
+  std::shared_ptr<RangeFilter> filter_;
   std::size_t key_bytes_ = 0;
   std::size_t key_limit_ = SIZE_MAX;
   ReadRange* further_user_keys_ = nullptr;

@@ -413,19 +413,36 @@ Status TransactionState::pass(const LatestState& latest, Commit*) {
   // Its deadlines count from a wrong time.
   if (hold_.clock_ms > engine_.clock().latest_ms() && !engine_.clock().follows())
     return Status::conflict("the clock was set back meanwhile; run the transaction again");
-  ASHLAR_TRY(validate(latest));
+  ASHLAR_TRY(validate(latest, [&](RangeFilter& filter, std::string_view key) {
+    return passes_filter(filter, latest, key);
+  }));
   const bool is_alone =
       !latest.has_commits_since(sequence()) || ASHLAR_MUTANT("backdated-past-commits");
   ASHLAR_TRY(validate_expiry(may_backdate_ && is_alone));
   return young();
 }
 
-Status TransactionState::validate(const LatestState& latest) const {
+Status TransactionState::validate(const LatestState& latest,
+                                  const ReadSet::PassesFilter& passes) const {
   if (extent() == validated_extent_) ASHLAR_TRY(validated_outcome_);
   const SequenceNumber since =
       std::max(extent() == validated_extent_ ? validated_ : 0, snapshot_->sequence());
   return options_.isolation == Isolation::kSnapshot ? validate_writes(latest, since)
-                                                    : reads_.validate(latest, since);
+                                                    : reads_.validate(latest, since, passes);
+}
+
+bool TransactionState::passes_filter(RangeFilter& filter, const LatestState& latest,
+                                     std::string_view key) const {
+  if (is_system_key(key)) return true;
+  const EpochGuard guard;
+  FoundEntry before;
+  FoundEntry now;
+  const auto passes = [&](const Status& sought, const FoundEntry& found) {
+    if (!sought.ok()) return !sought.is(StatusCode::kNotFound);
+    return filter.may_pass(user_key(key), found.value);
+  };
+  return passes(latest.find(key, &now), now) ||
+         passes(engine_.find(key, &*snapshot_, &before, hold_.clock_ms), before);
 }
 
 Status TransactionState::validate_flushed() {

@@ -58,6 +58,8 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
 
   // [TXN-7] For an attempt that has asked for the write turn, whether or not it has got it.
   void allow_backdating(bool is_allowed) { may_backdate_ = is_allowed; }
+  // [TXN-8] The ranges that it reads from now on get this filter; null ends that.
+  void filter_ranges(std::shared_ptr<RangeFilter> filter) { reads_.set_filter(std::move(filter)); }
 
   // Takes over the calling thread's write turn, if it has one, until the transaction ends. Any
   // thread can then commit it. It implies allow_backdating().
@@ -198,9 +200,11 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   void committed(SequenceNumber) override { was_logged_ = true; }
   // Grows with each new read and write.
   uint64_t extent() const { return reads_.bytes() + writes_.changes() + expiring_reads_.changes(); }
-  Status validate(const LatestState& latest) const;
+  Status validate(const LatestState& latest, const ReadSet::PassesFilter& passes = {}) const;
   Status validate_writes(const LatestState& latest, SequenceNumber since) const;
   Status validate_expiry(bool is_backdated) const;
+  // [TXN-8] Whether the key passes the filter at the snapshot or now. True if that is unknown.
+  bool passes_filter(RangeFilter& filter, const LatestState& latest, std::string_view key) const;
   // A key that it has read, and whose life it extends. The rows of partial scans count as extended
   // for ever.
   struct Extension {
