@@ -246,7 +246,8 @@ class Database {
   // failed attempts in a row, wait for pause_after(), and begin the next with begin_after(). From
   // the fifth conflict on, other writes may wait until that transaction ends, for up to 512 ms. On
   // a gateway, reads of the first two attempts may fail with kConflict. -1 makes it a plain
-  // begin().
+  // begin(). From the fifth conflict on, it also commits although keys that it has read have
+  // expired, unless another commit came in between or it renews them.
   static std::chrono::microseconds pause_after(int conflicts);
   Transaction begin_after(int conflicts, const TransactionOptions& options = {});
 
@@ -321,7 +322,8 @@ class Database {
   // is a merge patch, {"city": "Rome", "old": null}, or has MongoDB's operators, such as $set,
   // $inc and $pull (docs/reference/QUERIES.md). Times to live stay. See also QueryOptions::upsert.
   //   kTooLarge  more than fits into one commit; nothing was changed.
-  //   kConflict  others changed documents among them during each of a hundred attempts.
+  //   kConflict  others changed matching documents during each attempt: a hundred, or about five
+  //              seconds of long ones.
   Result<uint64_t> update_where(Text prefix, Text filter, Text update,
                                 const QueryOptions& options = {});
   // Changes the first one atomically, and returns its new form; kNotFound for none.

@@ -76,7 +76,8 @@ struct TransactionOptions {
 // Reads judge expiry by the clock as it was when the transaction began, and ttl() is the time that
 // was left then. It conflicts if an entry that it has read expires before commit(). If it has read
 // the entry only in a scan that has no limit and has reached its end, it conflicts only if it
-// renews that entry. The time to live of what it writes begins with the write.
+// renews that entry; Database::begin_after() has a further exception. The time to live of what it
+// writes begins with the write.
 //
 // Threads: one at a time.
 class Transaction {

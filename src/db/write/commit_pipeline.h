@@ -153,6 +153,7 @@ class CommitPipeline {
   };
 
   // --- commit_pipeline.cc ---
+  uint64_t commit_time_us(uint64_t tick_us) const;
   Status seal(Commit* commit) const;
   Status check_lock() const;
   void pace(const Commit& commit);
@@ -199,6 +200,8 @@ class CommitPipeline {
   const std::size_t commit_limit_;
   const Hooks hooks_;
   LogWriter* log_ = nullptr;  // null in a read-only database
+  const VersionSet* versions_ = nullptr;
+  bool is_archived_ = false;
   const bool is_shared_;
   mutable LockLease lock_lease_;
 

@@ -185,6 +185,7 @@ Result<std::optional<VersionEdit>> CommitPipeline::restart_at_log_end(uint64_t o
 }
 
 Status CommitPipeline::begin(const VersionSet& versions) {
+  versions_ = &versions;
   ASHLAR_TRY_ASSIGN(std::shared_ptr<Memtable> first,
                     memtables_.take(0, versions.log_bounds().start, nullptr));
   views_.publish_first(versions.current(), first);
