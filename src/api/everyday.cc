@@ -38,6 +38,11 @@ bool is_word_by_itself(UChar32 character) {
          script == USCRIPT_MYANMAR;
 }
 
+// Letters such as the long vowel mark of kana, which Unicode assigns to no script.
+bool is_japanese_sign(UChar32 character) {
+  return character >= u'\u3000' && character <= u'\u30ff';
+}
+
 icu::UnicodeString without_case_and_accents(std::string_view text) {
   // These letters have no decomposition.
   constexpr std::u16string_view kStroked = u"øłđħı", kPlain = u"oldhi";
@@ -45,7 +50,10 @@ icu::UnicodeString without_case_and_accents(std::string_view text) {
   const icu::Normalizer2* const folding = icu::Normalizer2::getNFKCCasefoldInstance(error);
   const icu::Normalizer2* const decomposing = icu::Normalizer2::getNFDInstance(error);
   if (U_FAILURE(error)) throw std::bad_alloc();  // nothing else can go wrong for ICU
-  const auto given = icu::UnicodeString::fromUTF8(std::string(text.substr(0, INT32_MAX / 32)));
+  auto given = icu::UnicodeString::fromUTF8(std::string(text.substr(0, INT32_MAX / 32)));
+  // Folding would turn these signs for trade marks into letters of the word before them.
+  for (const char32_t sign : std::u32string_view(U"™℠🅪🅫🅬"))
+    given.findAndReplace(icu::UnicodeString(static_cast<UChar32>(sign)), u' ');
   const icu::UnicodeString parts = decomposing->normalize(folding->normalize(given, error), error);
   icu::UnicodeString plain;
   for (int32_t at = 0; at < parts.length(); ++at) {
@@ -70,13 +78,16 @@ std::vector<std::string> words(std::string_view text) {
   const icu::UnicodeString folded = without_case_and_accents(text);
   std::vector<std::string> found;
   bool is_in_word = false;
+  bool follows_sign = false;
   for (int32_t at = 0; at < folded.length(); at = folded.moveIndex32(at, 1)) {
     const UChar32 character = folded.char32At(at);
     const uint32_t category = U_GET_GC_MASK(character);
     const bool is_part =
         (category & (U_GC_L_MASK | U_GC_N_MASK | (is_in_word ? U_GC_M_MASK : 0))) != 0;
     const bool is_alone = is_word_by_itself(character);
-    if (is_part && (is_alone || !is_in_word)) found.emplace_back();
+    const bool is_sign = (category & U_GC_M_MASK) != 0 ? follows_sign : is_japanese_sign(character);
+    if (is_part && (is_alone || !is_in_word || is_sign != follows_sign)) found.emplace_back();
+    follows_sign = is_sign;
     if (is_part) append_utf8(static_cast<uint32_t>(character), &found.back());
     is_in_word = is_part && !is_alone;
   }

@@ -124,6 +124,14 @@ def test_a_time_from_import_python_or_node_is_found_by_the_others(tmp_path):
             assert db.count_where("old:", {"at": at.astimezone(timezone.utc).isoformat()}) == 0
 
 
+@pytest.mark.parametrize("text, expected", [
+    ("Zephyr™", "zephyr"), ("Fast℠Pay™ Duo®", "fast pay duo"), ("ユーザーID", "ユ ー ザ ー id"),
+    ("ｻｰﾊﾞｰ2", "サ ー バ ー 2"), ("〆2日", "〆 2 日"), ("OKー", "ok ー"), ("えーー", "え ーー"),
+    ("10² 5㎏ №5 ﬁn Straße", "102 5kg no5 fin strasse")])
+def test_a_sign_does_not_join_a_word(text, expected):
+    assert ashlar.words(text) == expected.split()
+
+
 def test_encode_common_takes_sets_and_models(target):
     db = target.open(encode=ashlar.encode_common)
     db["sets"] = [{3, 1, 2}, frozenset({"a", 1})]
