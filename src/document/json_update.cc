@@ -275,7 +275,8 @@ JsonUpdate& JsonUpdate::merge(JsonValue patch) {
 JsonUpdate& JsonUpdate::merge_into_object(JsonValue patch) {
   routes_.add_patch(patch);
   auto action = [patch = std::move(patch)](JsonValue* root, const SingularPath&) {
-    if (!root->is_object()) return Status::invalid_argument("the value is not an object");
+    if (!root->is_object() && !root->is_null())
+      return Status::invalid_argument("the value is not an object");
     merge_patch(patch, root);
     return Status();
   };

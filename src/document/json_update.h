@@ -72,7 +72,7 @@ class JsonUpdate {
   // JSON Merge Patch (RFC 7386) of the whole document: members of the patch replace those of the
   // document, null removes them, objects are merged.
   JsonUpdate& merge(JsonValue patch);
-  // The same, but a document that is no object is an error, and is not replaced.
+  // The same, but a document that is neither an object nor null is an error, and is not replaced.
   JsonUpdate& merge_into_object(JsonValue patch);
 
   bool is_empty() const { return operations_.empty(); }

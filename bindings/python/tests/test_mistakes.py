@@ -21,7 +21,7 @@ def test_a_duration_does_not_depend_on_a_frozen_clock(db, monkeypatch, duration)
     assert 3500 < db.ttl("a") < 3601
 
 
-@pytest.mark.parametrize("value", [7, "text", [1], None])
+@pytest.mark.parametrize("value", [7, "text", [1]])
 def test_a_merge_patch_does_not_replace_what_is_no_object(db, value):
     db.set("user:1", {})
     db.set("user:next", value)
