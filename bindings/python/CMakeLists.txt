@@ -77,7 +77,7 @@ foreach(mode guest server gateway)
   set(sample ${folder}/test_transactions.py ${folder}/test_changes.py
     ${folder}/test_writing_loops.py ${folder}/test_turns.py ${folder}/test_pages.py)
   if(NOT mode STREQUAL "gateway")  # where each test starts a cluster
-    list(APPEND sample ${folder}/test_queries.py)
+    list(APPEND sample ${folder}/test_queries.py ${folder}/test_warnings.py)
   endif()
   ashlar_pytest(python-${mode} ${sample})
   ashlar_pytest(python-${mode}-long ${folder})

@@ -338,11 +338,8 @@ Result<std::vector<std::optional<std::string>>> Database::get_many(
 }
 
 EntryRange Database::range(Text from, Text to, const RangeOptions& options) const {
-  if (options.reverse && !to.empty() && from > to) [[unlikely]] {
-    parts_->usage->warn({Warning::Kind::kKeys,
-                         "a reverse range is empty, since its start sorts after its end",
-                         "give the lower bound first, also in reverse"});
-  }
+  if (options.reverse && !to.empty() && from > to) [[unlikely]]
+    parts_->usage->check_swapped_bounds(to, from);
   return open_checked(*this, [&] {
     if (engine_ == nullptr) [[unlikely]] {
       if (auto local = parts_->delegate->direct_scanner(options.snapshot)) {

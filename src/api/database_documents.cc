@@ -120,7 +120,7 @@ Result<std::string> Database::get_path(Text key, Text path, const ReadOptions& o
 Status Database::update(Text key, const Update& update, const WriteOptions& options) {
   const rpc::Call call{.method = Method::kUpdate, .key = key, .update = &update, .write = options};
   const InnerCalls inner;
-  if (inner.is_outermost()) parts_->usage->check_call(call);
+  if (inner.is_outermost()) ASHLAR_TRY(parts_->usage->check_write(call));
   OutsideWrites::note(key);
   if (engine_ == nullptr) [[unlikely]]
     return parts_->delegate->perform(call);
@@ -146,7 +146,7 @@ Status Transaction::update(std::string_view key, const Update& update,
   rpc::usage_of(state_).note_write(key, update.is_upsert());
   const InnerCalls inner;
   if (UsageCheck* check = inner.is_outermost() ? DatabaseInternals::usage_check(*this) : nullptr)
-    check->check_call(call);
+    ASHLAR_TRY(check->check_write(call));
   if (state_ == nullptr) return rpc::delegate_of(state_)->perform(call);
   ASHLAR_TRY(state_->usable());
   ASHLAR_TRY_ASSIGN(const uint64_t new_expires_at_ms, state_->engine().expiry_of(ttl));

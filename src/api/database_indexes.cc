@@ -70,7 +70,7 @@ Status Database::create_index(std::string_view name, const IndexOptions& options
   stored.exist_ok = false;
   const rpc::Call call{.method = Method::kCreateIndex, .key = name, .index = &stored};
   const InnerCalls inner;
-  if (inner.is_outermost()) parts_->usage->check_call(call);
+  if (inner.is_outermost()) ASHLAR_TRY(parts_->usage->check_write(call));
   const Status created = engine_ != nullptr ? parts_->indexes->create(name, stored)
                          : options.exist_ok ? perform_repeatedly(*parts_->delegate, call)
                                             : parts_->delegate->perform(call);

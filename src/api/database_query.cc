@@ -5,6 +5,7 @@
 #include "api/database_internals.h"
 #include "api/database_parts.h"
 #include "ashlar/database.h"
+#include "ashlar/write_hold.h"
 #include "base/coding.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
@@ -13,6 +14,7 @@
 #include "query/listed_keys.h"
 #include "query/query_calls.h"
 #include "query/query_range_filter.h"
+#include "query/time_forms.h"
 #include "query/update_text.h"
 #include "txn/range_cursor.h"
 #include "txn/range_handle.h"
@@ -230,6 +232,18 @@ bool may_be_empty(const Outcome& outcome, const rpc::Call& call) {
   return true;
 }
 
+// Judges by the first row, so that the order of other data is never checked.
+template <typename Outcome>
+bool may_have_times(const Outcome& outcome, const rpc::Call& call) {
+  if constexpr (std::is_same_v<Outcome, DocumentRange>) {
+    return !call.query->sort.empty() && outcome.begin() != outcome.end() &&
+           (!call.query->fields.empty() || may_hold_time((*outcome.begin()).value));
+  } else if constexpr (kIsRange<Outcome>) {
+    return outcome.begin() != outcome.end() && may_hold_time(*outcome.begin());
+  }
+  return false;
+}
+
 template <typename Outcome, typename Target>
 Outcome run_query(Target& target, rpc::Call call) {
   const auto run = [&] {
@@ -250,12 +264,13 @@ Outcome run_query(Target& target, rpc::Call call) {
     ASHLAR_TRY(check->check_exclusions(call, [&](std::string_view filter) {
       return target.count_where(call.key, filter, {.limit = 1});
     }));
-    check->check_result(call, false);  // while the documents are still there
+    check->check_result(call, false, true);  // while the documents are still there
+    ASHLAR_TRY(WriteHold::check());
   }
   Outcome outcome = run();
   const bool is_empty = outcome.status().ok() && may_be_empty(outcome, call);
   if (is_empty || (outcome.status().ok() && !std::is_same_v<Outcome, Changed>))
-    check->check_result(call, is_empty);
+    check->check_result(call, is_empty, may_have_times(outcome, call));
   if constexpr (std::is_same_v<Outcome, DocumentRange>) {
     if constexpr (std::is_same_v<Target, Transaction>) {
       outcome =

@@ -1,13 +1,17 @@
 #include "api/usage_check.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 #include <vector>
 
 #include "api/database_internals.h"
 #include "api/usage_warning.h"
+#include "ashlar/write_hold.h"
+#include "base/key_prefix.h"
 #include "document/json_text.h"
-#include "query/argument_warnings.h"
+#include "filter/filter.h"
+#include "filter/path_text.h"
 #include "query/resume_token.h"
 #include "query/suspicions.h"
 
@@ -18,6 +22,8 @@ constexpr std::size_t kMaximumKnown = 10'000;
 // Each check parses the filter again, so after the first ones only a few results are checked.
 constexpr uint32_t kCheckedResultsPerShape = 16;
 constexpr uint32_t kResultsPerLaterCheck = 1024;
+// A search can read all documents, so a mistake that is repeated is later judged by the sample.
+constexpr int kSearchesPerSubject = 4;
 
 // Whether the update, or one of its operators, names the field.
 bool changes_field(const JsonValue& update, std::string_view name) {
@@ -29,6 +35,33 @@ bool changes_field(const JsonValue& update, std::string_view name) {
                                  [&](const auto& step) { return changes_field(step, name); });
     return own == name || (own.starts_with('$') && changes_field(value, name));
   });
+}
+
+// Whether the documents have names with dots, as a map of hosts does, and nothing at the start of
+// the path that `name` would be.
+bool is_literal_member(const std::vector<JsonValue>& documents, std::string_view name) {
+  const std::string_view start = name.substr(0, name.find_first_of(".["));
+  bool has_dotted_name = false;
+  for (const JsonValue& document : documents) {
+    if (!document.is_object()) continue;
+    for (const auto& [own, value] : document.as_object()) {
+      if (own == start && (value.is_object() || value.is_array())) return false;
+      has_dotted_name = has_dotted_name || own.find_first_of(".[") != own.npos;
+    }
+  }
+  return has_dotted_name;
+}
+
+std::vector<std::string> ordering_fields(const rpc::Call& call) {
+  std::vector<std::string> fields;
+  fields.reserve(call.query->sort.size());
+  for (const SortField& field : call.query->sort) fields.push_back(field.path);
+  if (call.grouping == nullptr) return fields;
+  for (const Aggregate& value : call.grouping->values) {
+    if (value.kind == Aggregate::Kind::kMinimum || value.kind == Aggregate::Kind::kMaximum)
+      fields.push_back(value.field);
+  }
+  return fields;
 }
 
 }  // namespace
@@ -53,22 +86,91 @@ void UsageCheck::warn(Warning warning) {
   }
 }
 
-std::optional<Snapshot> UsageCheck::leave_bound_transaction() const {
-  if (DatabaseInternals::bound(*database_) == nullptr) return std::nullopt;
-  return database_->snapshot();
-}
-
 bool UsageCheck::is_stored(std::string_view key) {
-  const InnerCalls inner;
-  const std::optional<Snapshot> outside = leave_bound_transaction();
+  const std::optional<Snapshot> outside = leave_bound_transaction(*database_);
   return database_->exists(key, {.snapshot = outside ? &*outside : nullptr}).value_or(true);
 }
 
+bool UsageCheck::has_key_in(std::string_view from, std::string_view to) const {
+  const InnerCalls inner;
+  const std::optional<Snapshot> outside = leave_bound_transaction(*database_);
+  const EntryRange first =
+      database_->range(from, to, {.limit = 1, .snapshot = outside ? &*outside : nullptr});
+  return first.status().ok() && first.begin() != first.end();
+}
+
+void UsageCheck::check_swapped_bounds(std::string_view lower, std::string_view upper) {
+  const InnerCalls inner;
+  if (!inner.is_outermost() || !has_key_in(lower, upper)) return;
+  warn({Warning::Kind::kKeys, "a reverse range is empty, since its start sorts after its end",
+        "give the lower bound first, also in reverse"});
+}
+
+// The answer is kept, so a key that has been deleted can be deleted again.
+bool UsageCheck::is_literal_prefix(std::string_view prefix) {
+  if (is_known(std::string(prefix))) return true;
+  const bool is_literal = has_key_in(prefix, end_of_prefix(prefix));
+  if (is_literal) remember(std::string(prefix));
+  return is_literal;
+}
+
+void UsageCheck::note_literal(std::string_view key) {
+  if (check_wildcard(key)) remember(std::string(key));
+}
+
+void UsageCheck::check_pattern(std::string_view prefix) {
+  if (database_ == nullptr) return;
+  const InnerCalls inner;
+  std::optional<Warning> warning = inner.is_outermost() ? check_wildcard(prefix) : std::nullopt;
+  const std::string_view stem = prefix.substr(0, prefix.size() - 1);
+  if (warning && !is_literal_prefix(prefix) && has_key_in(stem, end_of_prefix(stem)))
+    warn(*std::move(warning));
+}
+
+bool UsageCheck::may_be_excused(const StoredSample& sample, const std::string& subject,
+                                const FilterNodePtr& excuse) {
+  if (sample.is_whole() || same_filter(*excuse, *make_not(make_true()))) return false;
+  for (int search = 0; search < kSearchesPerSubject; ++search) {
+    std::string failed_search = subject + '\0' + std::to_string(search);
+    if (is_known(failed_search)) continue;
+    if (sample.may_hold(excuse)) return true;
+    remember(std::move(failed_search));
+    return false;
+  }
+  return is_known(subject);  // true if another thread has the lock
+}
+
+Evidence UsageCheck::find_field(StoredSample& sample, std::string_view name) {
+  const Result<SingularPath> path = parse_field(name);
+  if (!path.ok()) return Evidence::kNone;
+  const std::string subject = std::string(family_of(sample.prefix())) + path->to_string() + "name";
+  if (is_known(subject)) return Evidence::kLiteral;
+  const FilterNodePtr exists = make_exists(*path);
+  const auto has_field = [&](const JsonValue& document) { return matches(*exists, document); };
+  if (std::ranges::none_of(sample.documents(), has_field) &&
+      !may_be_excused(sample, subject, exists))
+    return sample.documents().empty() ? Evidence::kNone : Evidence::kMistake;
+  remember(subject);
+  return Evidence::kLiteral;
+}
+
 void UsageCheck::check_call(const rpc::Call& call) {
+  if (database_ == nullptr) return;
+  StoredSample sample(*database_, call);
+  const auto find_evidence = [this, &sample](Doubt doubt, std::string_view text) {
+    if (doubt == Doubt::kField) return find_field(sample, text);
+    const bool is_literal = doubt == Doubt::kPrefix ? is_literal_prefix(text)
+                                                    : is_literal_member(sample.documents(), text);
+    return is_literal ? Evidence::kLiteral : Evidence::kNone;
+  };
   const WarningScope* const scope = WarningScope::current();
-  for (Warning& warning :
-       check_arguments(call, scope != nullptr ? scope->dialect() : Dialect::kCpp))
-    warn(std::move(warning));
+  const Dialect dialect = scope != nullptr ? scope->dialect() : Dialect::kCpp;
+  for (Warning& warning : check_arguments(call, dialect, find_evidence)) warn(std::move(warning));
+}
+
+Status UsageCheck::check_write(const rpc::Call& call) {
+  check_call(call);
+  return WriteHold::check();
 }
 
 // Other failures are left to the change itself.
@@ -87,33 +189,37 @@ Status UsageCheck::check_exclusions(const rpc::Call& call, const CountMatches& c
   return {};
 }
 
-void UsageCheck::check_result(const rpc::Call& call, bool is_empty) {
+void UsageCheck::check_result(const rpc::Call& call, bool is_empty, bool may_have_times) {
   if (database_ == nullptr) return;
   std::vector<Suspicion> suspicions = suspicions_of_names(call.key, *call.query);
-  if (suspicions.empty() && (call.value.empty() || (!is_empty && !may_match_wrongly(call.value))))
-    return;
+  const std::vector<std::string> ordered =
+      may_have_times ? ordering_fields(call) : std::vector<std::string>();
+  const bool doubts_filter = !call.value.empty() && (is_empty || may_match_wrongly(call.value));
+  if (suspicions.empty() && ordered.empty() && !doubts_filter) return;
   const uint64_t shape = shape_of_query(family_of(call.key), call.value, *call.query);
-  const uint32_t number = doubtful_results_.at(shape % doubtful_results_.size())++;
-  if (number >= kCheckedResultsPerShape && number % kResultsPerLaterCheck != 0) return;
-  std::ranges::move(suspicions_of(call.key, call.value), std::back_inserter(suspicions));
-  std::erase_if(suspicions, [this](const Suspicion& each) { return is_known(each.subject); });
-  if (suspicions.empty()) return;
-  const std::optional<Snapshot> outside = leave_bound_transaction();
-  const EntryRange entries = database_->prefix(
-      call.key, {.limit = kSampledValues, .snapshot = outside ? &*outside : nullptr});
-  std::vector<JsonValue> documents;
-  std::size_t bytes = 0;
-  for (const Entry& entry : entries) {
-    bytes += entry.value.size();
-    if (bytes > kSampledBytes) break;
-    if (auto document = parse_json(entry.value); document.ok())
-      documents.push_back(*std::move(document));
-  }
-  static_cast<void>(entries.status().ok());  // the user may not be allowed to list them
+  // Results with rows count apart: a poller's empty ones must not use up their checks.
+  const uint32_t number =
+      doubtful_results_.at((shape + (is_empty ? 1 : 0)) % doubtful_results_.size())++;
+  if (number >= kCheckedResultsPerShape && !std::has_single_bit(number) &&
+      number % kResultsPerLaterCheck != 0)
+    return;
+  if (doubts_filter)
+    std::ranges::move(suspicions_of(call.key, call.value), std::back_inserter(suspicions));
+  std::ranges::move(suspicions_of_order(call.key, call.value, ordered),
+                    std::back_inserter(suspicions));
+  StoredSample sample(*database_, call);
   for (Suspicion& suspicion : suspicions) {
-    const Suspicion::Verdict verdict = suspicion.judge(documents);
-    if (verdict == Suspicion::Verdict::kHarmless) remember(std::move(suspicion.subject));
-    if (verdict == Suspicion::Verdict::kMistake) warn(std::move(suspicion.warning));
+    if (is_known(suspicion.subject)) continue;
+    const Suspicion::Verdict verdict = suspicion.judge(sample.documents());
+    if (verdict == Suspicion::Verdict::kHarmlessSoFar) continue;
+    const FilterNodePtr& excuse = suspicion.excuse;
+    if (verdict == Suspicion::Verdict::kHarmless ||
+        (excuse->op == FilterOperator::kExists && sample.has_index_on(excuse->path)) ||
+        may_be_excused(sample, suspicion.subject, excuse)) {
+      remember(std::move(suspicion.subject));
+    } else {
+      warn(std::move(suspicion.warning));
+    }
   }
 }
 

@@ -10,7 +10,9 @@
 #include <string_view>
 #include <unordered_set>
 
+#include "api/stored_sample.h"
 #include "ashlar/database.h"
+#include "query/argument_warnings.h"
 #include "txn/delegate.h"
 #include "txn/usage.h"
 
@@ -29,27 +31,38 @@ class UsageCheck final : public UsageSink {
   // To the thread's WarningScope, or else once to the logger.
   void warn(Warning warning) override;
   bool is_stored(std::string_view key) override;
+  void check_pattern(std::string_view prefix) override;
+  void note_literal(std::string_view key) override;
 
   void check_call(const rpc::Call& call);
+  // The same, but it fails if a WriteHold stops the write.
+  Status check_write(const rpc::Call& call);
   void check_prefix(std::string_view prefix) {
-    if (prefix.ends_with('*') || prefix.ends_with('%')) [[unlikely]]
-      warn_of(check_wildcard(prefix));
+    if (ends_with_wildcard(prefix)) [[unlikely]]
+      check_pattern(prefix);
   }
+  // For a reverse range whose start is `upper`.
+  void check_swapped_bounds(std::string_view lower, std::string_view upper);
   void warn_of(std::optional<Warning> warning) {
     if (warning) warn(*std::move(warning));
   }
   // Refuses an update or deletion that excludes keys by a field which no document has. `count`
   // looks for one match where the call will run.
   Status check_exclusions(const rpc::Call& call, const CountMatches& count);
-  // After a query: compares its conditions with the first values that have its prefix. It reads
-  // them outside any transaction, and only once for a condition that proves harmless.
-  void check_result(const rpc::Call& call, bool is_empty);
+  // After a query: compares its conditions and its order with the stored documents. It reads them
+  // outside any transaction, and only once for a condition that proves harmless.
+  void check_result(const rpc::Call& call, bool is_empty, bool may_have_times);
 
  private:
   bool is_known(const std::string& subject);
   // False if it was known, or if there are too many.
   bool remember(std::string subject);
-  std::optional<Snapshot> leave_bound_transaction() const;
+  bool has_key_in(std::string_view from, std::string_view to) const;
+  bool is_literal_prefix(std::string_view prefix);
+  Evidence find_field(StoredSample& sample, std::string_view name);
+  // Whether a document that the sample has left out may match the excuse.
+  bool may_be_excused(const StoredSample& sample, const std::string& subject,
+                      const FilterNodePtr& excuse);
 
   const Logger logger_;
   const Database* database_ = nullptr;

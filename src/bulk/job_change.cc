@@ -50,7 +50,7 @@ Status JobChange::check(const Database& database) const {
                        .operand = update_ ? *update_ : std::string_view(),
                        .query = &options};
   UsageCheck& usage = *DatabaseInternals::usage_check(database);
-  usage.check_call(call);
+  ASHLAR_TRY(usage.check_write(call));
   return usage.check_exclusions(call, [&](std::string_view filter) {
     return database.count_where(prefix_, filter, options);
   });

@@ -19,8 +19,14 @@ constexpr std::size_t kMaximumCheckedNameBytes = 1000;
 
 constexpr std::string_view kControlCharacter = R"([\x00-\x1f\x7f]|\xc2[\x80-\x9f])";
 constexpr std::string_view kCaseFolding = R"((?i)^(lower|upper) ?\(.*\)$| collate \w+$)";
+// SQL's operators and common functions. A short argument is more likely a unit: length(cm).
 constexpr std::string_view kExpression =
-    R"((?i)^[\w.]+\(.*\)( \w+)?$|->|\|\|| as \w+$| nulls \w+$)";
+    R"((?i)^(count|sum|avg|min|max|abs|round|len|length|substr|substring|trim|concat|coalesce|)"
+    R"(ifnull|cast|strftime|json_extract|rand|random)\((\*?|.{3,})\)( \w+)?$|)"
+    R"(->|\|\|| as \w+$| nulls \w+$)";
+constexpr std::string_view kAnyCall = R"(^[\w.]+\(.*\)( \w+)?$)";
+constexpr char kExpressionAdvice[] =
+    "there are no expressions or aliases: store the value as a field of its own";
 constexpr std::string_view kListOrSign = R"(,|^[-+\s].|\s$)";
 constexpr std::string_view kDirection = R"((?i)(^|\s)(asc|desc)(ending)?$)";
 // A JSON object, or a field and an operator. A prefix such as "year=2024/" ends with a separator.
@@ -82,19 +88,33 @@ struct ArgumentCheck {
   void add(std::string problem, std::string advice) {
     warnings.push_back({Warning::Kind::kArgument, std::move(problem), std::move(advice)});
   }
-  void check_name(std::string_view name) { add(check_field_name(name, false, dialect)); }
+  Evidence evidence(Doubt doubt, std::string_view text) const {
+    return find_evidence ? find_evidence(doubt, text) : Evidence::kNone;
+  }
+  void add_unless_literal(std::optional<Warning> warning, Doubt doubt, std::string_view text) {
+    if (warning && evidence(doubt, text) != Evidence::kLiteral) add(std::move(warning));
+  }
+
+  void check_name(std::string_view name, bool is_ordered = false) {
+    std::optional<Warning> warning = check_field_name(name, is_ordered, dialect);
+    if (warning) return add_unless_literal(std::move(warning), Doubt::kField, name);
+    // Only the data can tell soundex(name) from Weight(kg).
+    if (name.find('(') != name.npos && has_match<kAnyCall>(name) &&
+        evidence(Doubt::kField, name) == Evidence::kMistake)
+      add(misread_name(name, kExpressionAdvice));
+  }
 
   void check_order(const std::vector<IndexField>& fields) {
     for (std::size_t at = 0; at < fields.size(); ++at) {
       const auto& [name, descends] = fields[at];
       if (at > 0 && name.size() <= 4 && has_match<kDirection>(name)) {
-        add(misread_name(name,
-                         "write " + spell_fields(fields[at - 1].path + " " + name, true, dialect)));
+        const std::string meant = spell_fields(fields[at - 1].path + " " + name, true, dialect);
+        add_unless_literal(misread_name(name, "write " + meant), Doubt::kField, name);
       } else if (name == "$key" && (descends || at + 1 < fields.size())) {
         add(misread_name(name,
                          "only ties come by key, and a reverse range has the last key first"));
       } else {
-        add(check_field_name(name, true, dialect));
+        check_name(name, true);
       }
     }
   }
@@ -109,9 +129,12 @@ struct ArgumentCheck {
         if (!takes_operators)
           add("merge() stores '" + shown_text(name) + "' as a member", "operators() applies it");
       } else if (name.find_first_of(".[") != name.npos) {
-        add("'" + shown_text(name) + "' is taken as the name of one field",
-            R"(a merge patch has no paths: write {"$set": {")" + shown_text(name) +
-                R"(": ...}}. If a field has that name, set $[')" + shown_text(name) + "'] there");
+        if (evidence(Doubt::kPatchMember, name) == Evidence::kLiteral) continue;
+        const std::string shown = shown_text(name);
+        std::string advice = "'" + shown + "' is taken as the name of one field: ";
+        advice.append(R"(write {"$set": {")").append(shown);
+        advice.append(R"(": ...}}. If a field has that name, set $[')").append(shown);
+        add("a merge patch has no paths", advice + "'] there");
       }
     }
   }
@@ -119,13 +142,14 @@ struct ArgumentCheck {
   void check_query(const rpc::Call& call, const QueryOptions& options) {
     using enum rpc::Method;
     if (call.value.empty() && call.key.find_first_of(" <>={") != call.key.npos &&
-        has_match<kFilterText>(call.key)) {
+        has_match<kFilterText>(call.key) &&
+        evidence(Doubt::kPrefix, call.key) != Evidence::kLiteral) {
       add(Warning{Warning::Kind::kKeys,
                   to_json(JsonValue::string(shown_text(call.key))) + " is taken as a key prefix",
                   "if it is a filter, pass it after the prefix (in Python as where=...); if not, "
                   "pass {} as the filter"});
     }
-    add(check_wildcard(call.key));
+    add_unless_literal(check_wildcard(call.key), Doubt::kPrefix, call.key);
     check_order(options.sort);
     for (const std::string& name : options.fields) check_name(name);
     for (const std::string& name : options.without) check_name(name);
@@ -138,7 +162,8 @@ struct ArgumentCheck {
           "ignored",
           "leave them out, and sort or cut the results");
     }
-    if (options.sort.empty() && !options.collation.empty())
+    const bool has_filter = !call.value.empty() && call.value != "{}";
+    if (options.sort.empty() && !options.collation.empty() && has_filter)
       add("a collation applies only to the sort", "to ignore case in a filter, use $ieq");
     if (options.upsert ? !updates : !options.upsert_key.empty())
       add("upsert or its key is ignored", "it needs an update with upsert switched on");
@@ -161,6 +186,7 @@ struct ArgumentCheck {
   }
 
   const Dialect dialect;
+  const FindEvidence& find_evidence;
   std::vector<Warning> warnings{};
 };
 
@@ -183,7 +209,7 @@ std::optional<Warning> check_field_name(std::string_view name, bool is_ordered, 
   if (has_match<kCaseFolding>(name)) {
     advice = R"(to ignore case, give the field alone, with the collation "nocase")";
   } else if (has_match<kExpression>(name)) {
-    advice = "there are no expressions or aliases: store the value as a field of its own";
+    advice = kExpressionAdvice;
   } else if (name.ends_with(':')) {
     advice = "it looks like a key prefix: check the order of the arguments";
   } else if (!is_ordered && name.starts_with('-')) {
@@ -194,13 +220,15 @@ std::optional<Warning> check_field_name(std::string_view name, bool is_ordered, 
   return advice.empty() ? std::nullopt : std::optional(misread_name(name, advice));
 }
 
-std::vector<Warning> check_arguments(const rpc::Call& call, Dialect dialect) {
-  ArgumentCheck check{dialect};
+std::vector<Warning> check_arguments(const rpc::Call& call, Dialect dialect,
+                                     const FindEvidence& find_evidence) {
+  ArgumentCheck check{dialect, find_evidence};
   if (call.query != nullptr) check.check_query(call, *call.query);
   if (call.grouping != nullptr) check.check_grouping(*call.grouping);
   if (call.update != nullptr) check.check_changes(*call.update, call.write.ttl);
   if (call.index != nullptr) {
-    check.add(check_wildcard(call.index->prefix));
+    const std::string& prefix = call.index->prefix;
+    check.add_unless_literal(check_wildcard(prefix), Doubt::kPrefix, prefix);
     check.check_order(call.index->fields);
   }
   return std::move(check.warnings);

@@ -1,6 +1,8 @@
 #include "query/suspicions.h"
 
 #include <algorithm>
+#include <iterator>
+#include <span>
 #include <utility>
 
 #include "base/try.h"
@@ -8,6 +10,7 @@
 #include "filter/filter_limits.h"
 #include "filter/path_text.h"
 #include "query/argument_warnings.h"
+#include "query/time_forms.h"
 
 namespace ashlar {
 namespace {
@@ -15,10 +18,9 @@ namespace {
 constexpr std::size_t kMaximumSuspicions = 16;
 constexpr std::string_view kKeyNames[] = {"key", "Key", "KEY", "_key", "id",
                                           "Id",  "ID",  "_id", "rowid"};
-constexpr char kAnyTime[] = R"(^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$)";
-constexpr char kNodeTime[] = R"(^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$)";
-constexpr char kImportedTime[] = R"(:\d\d(\.\d\d?|\.\d{4,})?Z$)";
-constexpr char kTimeWithOffset[] = R"([+-]\d\d:\d\d$)";
+constexpr char kTimeAdvice[] =
+    "store and compare them as 2026-05-04T07:00:00.000Z, as Node, Python without a hook, and "
+    "import --milliseconds do";
 constexpr char kObjectText[] = R"(^\s*\{\s*")";
 
 bool has_part(std::string_view text, std::initializer_list<std::string_view> parts) {
@@ -62,7 +64,10 @@ class Suspicions {
                  "give whole keys, which start with '" + shown_text(prefix_) + "'");
     }
     if (node->children.empty()) return visit_condition(node);
-    for (const FilterNodePtr& child : node->children) visit(child);
+    for (const FilterNodePtr& child : node->children) {
+      parent_ = node.get();
+      visit(child);
+    }
     for (std::size_t at = first; node->op == FilterOperator::kAnyElement && at < found.size();
          ++at) {
       for (FilterNodePtr* each : {&found[at].condition, &found[at].suspect, &found[at].excuse})
@@ -78,6 +83,15 @@ class Suspicions {
     const FilterNodePtr exists = make_exists(parse_dotted_path(name).value_or(SingularPath()));
     add(exists, "name", make_true(), exists, missing_field(name),
         may_be_key ? "only a reverse range has the last key first" : advice);
+  }
+
+  void visit_order(const std::string& name, const FilterNodePtr& filter) {
+    const SingularPath path = parse_field(name).value_or(SingularPath());
+    add(make_not(make_true()), path.to_string() + "order", filter,
+        make_type(path, ValueType::kNumber),
+        shown_text(name) + " holds times with unlike offsets or forms, and times sort as text",
+        kTimeAdvice);
+    found.back().sorted_times = path;
   }
 
   std::vector<Suspicion> found;
@@ -119,13 +133,27 @@ class Suspicions {
           "to search within it: " + field + " matches /" + shown_text(pattern) + "/");
     }
     add_other_types(node, field, value);
-    if (value.is_string() && value.as_text().find('T') == std::size("2026-05-04") - 1)
-      add_time(node, field, value);
+    add_time(node, field, value);
     if (!node->path.steps().empty()) {
       add(node, "text", make_pattern<kObjectText>({}), make_type({}, ValueType::kObject),
           "the values are strings that hold JSON, and have no fields",
           "store each object itself, not its text");
     }
+  }
+
+  // The visited condition and those that `op` joins it with, or none.
+  std::span<const FilterNodePtr> joined_by(FilterOperator op) const {
+    if (parent_ == nullptr || parent_->op != op) return {};
+    return parent_->children;
+  }
+
+  // Whether the filter allows for this type too, as in zip in (5, "5").
+  bool also_tests(const FilterNode& node, ValueType type) const {
+    const auto is_of_type = [&](const JsonValue& value) { return has_type(value, type); };
+    return std::ranges::any_of(node.sorted, is_of_type) ||
+           std::ranges::any_of(joined_by(FilterOperator::kOr), [&](const FilterNodePtr& other) {
+             return same_path(other->path, node.path) && is_of_type(other->operand);
+           });
   }
 
   void add_other_types(const FilterNodePtr& node, const std::string& field,
@@ -135,7 +163,7 @@ class Suspicions {
     const ValueType given =
         *std::ranges::find_if(types, [&](ValueType type) { return has_type(value, type); });
     for (const ValueType stored : {kBool, kNumber, kString}) {
-      if (stored == given) continue;
+      if (stored == given || also_tests(*node, stored)) continue;
       const std::string type(to_string(stored));
       std::string advice = "compare it with a " + type;
       if (given == kArray) advice = "for one of several values, write $in";
@@ -152,20 +180,26 @@ class Suspicions {
   }
 
   void add_time(const FilterNodePtr& node, const std::string& field, const JsonValue& value) {
-    if (!matches(*make_pattern<kAnyTime>({}), value)) return;
-    const FilterNodePtr same_form =
-        matches(*make_pattern<kNodeTime>({}), value) ? make_pattern<kNodeTime>(node->path)
-        : value.as_text().ends_with('Z')             ? make_pattern<kImportedTime>(node->path)
-                                                     : make_pattern<kTimeWithOffset>(node->path);
-    add(node, "time", make_and({make_pattern<kAnyTime>(node->path), make_not(same_form)}),
-        make_not(make_true()),
+    const bool is_range =
+        node->op >= FilterOperator::kLess && node->op <= FilterOperator::kGreaterEqual;
+    const FilterNodePtr other_form =
+        make_other_time_form(node->path, value, is_range ? TimeUse::kRange : TimeUse::kEquality);
+    if (other_form == nullptr) return;
+    // Documents that the other conditions rule out may be in other time zones.
+    std::vector<FilterNodePtr> suspect{other_form};
+    std::ranges::copy_if(joined_by(FilterOperator::kAnd), std::back_inserter(suspect),
+                         [&](const auto& each) {
+                           return each->children.empty() && !same_path(each->path, node->path);
+                         });
+    add(node, "time", make_and(std::move(suspect)), make_not(make_true()),
         field + " holds times in another form than the filter's, and times are compared as text",
-        "store and compare them as 2026-05-04T07:00:00.000Z, as Node, Python without a hook, and "
-        "import --milliseconds do");
-    found.back().condition = make_not(make_true());  // a range finds some of them
+        kTimeAdvice);
+    // A range finds some of them. An equality with an offset may have its text from a document.
+    if (is_range || value.as_text().ends_with('Z')) found.back().condition = make_not(make_true());
   }
 
   const std::string_view prefix_;
+  const FilterNode* parent_ = nullptr;  // of the visited condition
 };
 
 // Recursion is bounded by kMaximumFilterDepth.
@@ -187,6 +221,17 @@ Status add_excluding_key_fields(const FilterNode& node, bool is_negated, std::st
   return {};
 }
 
+bool has_unlike_times(const std::vector<JsonValue>& documents, const FilterNode& filter,
+                      const SingularPath& path) {
+  FilterNodePtr other_form;
+  return std::ranges::any_of(documents, [&](const JsonValue& document) {
+    const JsonValue* const time = path.find(document);
+    if (time == nullptr || !matches(filter, document)) return false;
+    if (other_form == nullptr) other_form = make_other_time_form(path, *time, TimeUse::kSort);
+    return other_form != nullptr && matches(*other_form, document);
+  });
+}
+
 }  // namespace
 
 Suspicion::Verdict Suspicion::judge(const std::vector<JsonValue>& documents) const {
@@ -195,12 +240,14 @@ Suspicion::Verdict Suspicion::judge(const std::vector<JsonValue>& documents) con
                                [&](const JsonValue& each) { return matches(*filter, each); });
   };
   if (finds(excuse)) return Verdict::kHarmless;
-  return !finds(suspect) || finds(condition) ? Verdict::kHarmlessSoFar : Verdict::kMistake;
+  const bool is_suspect =
+      sorted_times ? has_unlike_times(documents, *suspect, *sorted_times) : finds(suspect);
+  return !is_suspect || finds(condition) ? Verdict::kHarmlessSoFar : Verdict::kMistake;
 }
 
 bool may_match_wrongly(std::string_view filter) {
-  return has_part(
-      filter, {"contains", "$all", "!=", "<>", "$n", "not ", "NOT ", "Z\"", "Z'", ":00\"", ":00'"});
+  return may_hold_time(filter) ||
+         has_part(filter, {"contains", "$all", "!=", "<>", "$n", "not ", "NOT "});
 }
 
 std::vector<Suspicion> suspicions_of_names(std::string_view prefix, const QueryOptions& options) {
@@ -208,6 +255,14 @@ std::vector<Suspicion> suspicions_of_names(std::string_view prefix, const QueryO
   Suspicions suspicions(prefix);
   for (const auto& [name, descends] : options.sort) suspicions.visit_name(name, descends, kAdvice);
   for (const std::string& name : options.without) suspicions.visit_name(name, false, kAdvice);
+  return std::move(suspicions.found);
+}
+
+std::vector<Suspicion> suspicions_of_order(std::string_view prefix, std::string_view filter,
+                                           const std::vector<std::string>& fields) {
+  Suspicions suspicions(prefix);
+  const Filter parsed = parse_limited_filter(filter).value_or(Filter());
+  for (const std::string& name : fields) suspicions.visit_order(name, parsed.shared_root());
   return std::move(suspicions.found);
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,7 +13,7 @@
 
 namespace ashlar {
 
-// So many of the first values with a prefix are enough to judge by, or so many bytes of them.
+// So many values from one end of a prefix are a sample, or so many bytes of them.
 inline constexpr std::size_t kSampledValues = 100;
 inline constexpr std::size_t kSampledBytes = std::size_t{1} << 20;
 
@@ -26,6 +27,8 @@ struct Suspicion {
   FilterNodePtr suspect;
   FilterNodePtr excuse;
   Warning warning;
+  // Of a sort: the field's times must also differ in form, in the documents that match `suspect`.
+  std::optional<SingularPath> sorted_times{};
 };
 
 // Whether a filter can be mistaken although its query finds something. Cheaper than parsing it.
@@ -36,6 +39,9 @@ inline std::string_view family_of(std::string_view prefix) {
 }
 // Of sort and projection fields such as `_id` and "hash salt", which documents may well have.
 std::vector<Suspicion> suspicions_of_names(std::string_view prefix, const QueryOptions& options);
+// Of fields that order the documents which match the filter, and may hold times.
+std::vector<Suspicion> suspicions_of_order(std::string_view prefix, std::string_view filter,
+                                           const std::vector<std::string>& fields);
 // None if the filter does not parse.
 std::vector<Suspicion> suspicions_of(std::string_view prefix, std::string_view filter);
 

@@ -69,9 +69,8 @@ std::unique_ptr<Cursor> open_range(const std::shared_ptr<TransactionState>& stat
 }
 
 void check_prefix(const std::shared_ptr<TransactionState>& state, std::string_view prefix) {
-  std::optional<Warning> warning = check_wildcard(prefix);
-  UsageSink* const sink = warning ? rpc::usage_of(state).sink.get() : nullptr;
-  if (sink != nullptr) sink->warn(*std::move(warning));
+  UsageSink* const sink = ends_with_wildcard(prefix) ? rpc::usage_of(state).sink.get() : nullptr;
+  if (sink != nullptr) sink->check_pattern(prefix);
 }
 
 template <typename Range>

@@ -23,9 +23,10 @@ WarningScope* WarningScope::current() {
 }
 
 std::optional<Warning> check_wildcard(std::string_view prefix) {
-  if (!prefix.ends_with('*') && !prefix.ends_with('%')) return std::nullopt;
+  if (!ends_with_wildcard(prefix)) return std::nullopt;
   prefix.remove_suffix(1);
-  if (!prefix.empty() && !prefix.ends_with(':') && !prefix.ends_with('/')) return std::nullopt;
+  // Node's sublevels end with '!'.
+  if (!prefix.empty() && prefix.find_last_of(":/!") != prefix.size() - 1) return std::nullopt;
   return Warning{Warning::Kind::kKeys, "keys and prefixes are literal, without wildcards",
                  "the prefix of those keys is '" + printable(prefix.substr(0, 100)) + "'"};
 }

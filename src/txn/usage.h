@@ -19,7 +19,15 @@ class UsageSink : public std::enable_shared_from_this<UsageSink> {
   virtual void warn(Warning warning) = 0;
   // Looks outside any transaction. True if in doubt.
   virtual bool is_stored(std::string_view key) = 0;
+  // For a key or prefix that ends_with_wildcard(): warns if it was meant as a pattern.
+  virtual void check_pattern(std::string_view prefix) = 0;
+  // For such a key that a transaction writes, and that the check therefore cannot see.
+  virtual void note_literal(std::string_view key) = 0;
 };
+
+inline bool ends_with_wildcard(std::string_view key) {
+  return key.ends_with('*') || key.ends_with('%');
+}
 
 // Marks the calls that the library makes for another call, or for a guest. Those are not checked.
 class InnerCalls {
@@ -90,6 +98,7 @@ class OutsideWrites {
 
 inline void TransactionUsage::note_write(std::string_view key, bool may_add) {
   if (sink != nullptr) OutsideWrites::note(key, this);
+  if (sink != nullptr && may_add && ends_with_wildcard(key)) sink->note_literal(key);
   if (may_add && !loops.empty()) note_set(key);
 }
 

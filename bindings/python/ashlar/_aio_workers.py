@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 
 from ._native import Cancellation
-from ._warnings import DEFERRED, show
+from ._warnings import AWAITING, calling_place
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -57,8 +57,7 @@ class Runner:
         finished, cancellation = loop.create_future(), made or Cancellation()
         results: list[T] = []
         errors: list[BaseException] = []
-        deferred: list[tuple[int, str, str]] = []
-        context.run(DEFERRED.set, deferred)
+        context.run(AWAITING.set, calling_place())
 
         def job() -> None:
             try:
@@ -76,8 +75,6 @@ class Runner:
             if cancellable:
                 cancellation.cancel()
             raise
-        for warning in deferred:
-            show(*warning)
         if errors:
             raise errors.pop()
         return results.pop()

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from ._documents import Documents
-from ._warnings import calling_frame, warn
+from ._warnings import calling_place, warn
 
 TransactionT = TypeVar("TransactionT", bound="Transaction")
 
@@ -68,8 +68,8 @@ class BoundTransaction(Transaction):
     """A transaction that also covers its thread's or task's calls on the database."""
 
     def __init__(self, has_timeout: bool) -> None:
-        frame = calling_frame()[0]
-        self._origin = f"{frame.f_code.co_filename}:{frame.f_lineno}"
+        _, file, line = calling_place()
+        self._origin = f"{file}:{line}"
         self._thread = threading.get_ident()
         self._old_at = math.inf if has_timeout else time.monotonic() + OLD_TRANSACTION_SECONDS
         self._has_warned_of_outsider = False

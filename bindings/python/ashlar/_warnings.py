@@ -2,15 +2,16 @@
 import contextvars
 import sys
 import warnings
-from types import FrameType
 from typing import Any
 
 # Weak references to the transactions that were begun in this context, each after one to its
 # database's router. Child tasks and asyncio.to_thread() inherit them. They decide only about
 # warnings.
 SURROUNDING: contextvars.ContextVar[tuple[Any, ...]] = contextvars.ContextVar("ashlar", default=())
-# A worker thread collects the arguments of show() here, for the task that waits for it.
-DEFERRED: contextvars.ContextVar[list[tuple[int, str, str]]] = contextvars.ContextVar("deferred")
+# The globals, file and line of the application's code.
+Place = tuple[dict[str, Any], str, int]
+# On a worker thread: the place at which a task waits for it.
+AWAITING: contextvars.ContextVar[Place | None] = contextvars.ContextVar("awaiting", default=None)
 # The first message for each file, line and problem.
 FIRST_MESSAGES: dict[tuple[str, int, str], str] = {}
 MAXIMUM_FIRST_MESSAGES = 10_000
@@ -36,28 +37,27 @@ class ComparisonWarning(UserWarning):
     """A value in a filter or update does not compare in the database as it does in Python."""
 
 
-def calling_frame() -> tuple[FrameType, int]:
-    """Returns the innermost frame outside this package, and its stack level for the caller."""
-    frame, level = sys._getframe(1), 1
+def calling_place() -> Place:
+    """Returns the innermost place outside this package."""
+    frame = sys._getframe(1)
     while frame.f_back is not None and frame.f_globals.get("__package__") == __package__:
-        frame, level = frame.f_back, level + 1
-    return frame, level
+        frame = frame.f_back
+    return frame.f_globals, frame.f_code.co_filename, frame.f_lineno
 
 
 def warn(message: str, category: type[Warning] = TransactionWarning) -> None:
-    warnings.warn(message, category, stacklevel=calling_frame()[1])
+    names, file, line = AWAITING.get() or calling_place()
+    warnings.warn_explicit(message, category, file, line, names.get("__name__", "<string>"),
+                           names.setdefault("__warningregistry__", {}))
 
 
 def show(kind: int, problem: str, advice: str) -> None:
     """Issues a Warning of ashlar/warnings.h, whose advice may differ from call to call."""
-    if (deferred := DEFERRED.get(None)) is not None:
-        deferred.append((kind, problem, advice))
-        return
     category = (ArgumentWarning, ArgumentWarning, ComparisonWarning, TransactionWarning)[kind]
-    frame, message = calling_frame()[0], f"{problem}; {advice}"
-    place = (frame.f_code.co_filename, frame.f_lineno, problem)
+    names, file, line = AWAITING.get() or calling_place()
+    place, message = (file, line, problem), f"{problem}; {advice}"
     first = FIRST_MESSAGES.get(place)
-    if (first, category, frame.f_lineno) not in frame.f_globals.get("__warningregistry__", ()):
+    if (first, category, line) not in names.get("__warningregistry__", ()):
         first = None  # the filters do not limit it to once for each place
     if len(FIRST_MESSAGES) < MAXIMUM_FIRST_MESSAGES:
         FIRST_MESSAGES[place] = first or message

@@ -168,9 +168,9 @@ class Call {
  public:
   template <typename Work>
   static auto run(const Scope& scope, Work&& work, bool keeps_gil = false) {
-    Call call(scope);
-    call.check_entry();
     return showing_warnings([&] {
+      Call call(scope);
+      call.check_entry();
       auto result = [&] {
         const Inside inside(call, keeps_gil);
         const CallScope waits(keep_waiting, time_of_queueing());
