@@ -1,7 +1,6 @@
 // abstract-level's encodings, with a warning where a key or value changes on its way.
 "use strict";
 
-const { isUtf8 } = require("node:buffer");
 const { types } = require("node:util");
 const { AbstractLevel } = require("abstract-level");
 const { tagOf } = require("./arguments");
@@ -46,17 +45,22 @@ function stringifyJson(value) {
   return isDoubtful ? JSON.stringify(value, checkMember) : text;
 }
 
+// Decoding replaces what is not UTF-8. buffer.isUtf8() needs Node 18.14.
+const hasLostBytes = (view, text) => text.includes("\ufffd") &&
+  !Buffer.from(text).equals(Buffer.from(view.buffer, view.byteOffset, view.byteLength));
+
 // Returns the `encode` of an encoding, with a warning for an object that has no faithful text.
 const checkingText = ({ encode, format }) => (data) => {
   if (typeof data === "string") return format === "utf8" ? data : encode(data);
-  if (Buffer.isBuffer(data) ? format === "utf8" && !isUtf8(data)
-    : types.isUint8Array(data) ? format === "utf8" : Array.isArray(data) || types.isDate(data) || ArrayBuffer.isView(data) ||
-    typeof data === "function" || data?.toString === Object.prototype.toString) {
+  const encoded = encode(data);
+  if (ArrayBuffer.isView(data) ? format === "utf8" && hasLostBytes(data, encoded)
+    : Array.isArray(data) || types.isDate(data) || typeof data === "function" ||
+    data?.toString === Object.prototype.toString) {
     warn(`a key or value of type ${tagOf(data)} is converted with String()`,
-      `it becomes ${JSON.stringify(String(data).slice(0, 40))}: pass ` +
+      `it becomes ${JSON.stringify(String(encoded).slice(0, 40))}: pass ` +
       '{ valueEncoding: "json" }, or "buffer" for bytes, to open() and to each sublevel()');
   }
-  return encode(data);
+  return encoded;
 };
 
 /** @type {any} */

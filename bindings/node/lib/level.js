@@ -11,7 +11,7 @@ const { EntryIterator, KeyIterator, ValueIterator } = require("./iterators");
 const { takingPrefixes } = require("./prefixes");
 const { Query } = require("./query");
 const { OPERATION, PUT, checkOptions } = require("./signatures");
-const { checkWildcard, showWarnings } = require("./warnings");
+const { endsWithWildcard, kCheckWildcard, showWarnings } = require("./warnings");
 
 // The native handle of a database, transaction or snapshot.
 const kHandle = Symbol("handle");
@@ -147,8 +147,14 @@ class Level extends takingPrefixes(AbstractLevel) {
   }
 
   _del(key, options) {
-    if (this[kDatabase] === this) checkWildcard(key); // a transaction checks its own
-    return native.write(targetOf(this, key), onDisk(options), key);
+    const write = () => native.write(targetOf(this, key), onDisk(options), key);
+    return endsWithWildcard(key) ? whenOpen(this, write) : write(); // whenOpen() shows warnings
+  }
+
+  [kCheckWildcard](stored, given) {
+    if (this[kDatabase].status !== "open") return;
+    native.checkWildcard(this[kDatabase][kHandle], stored, given);
+    showWarnings();
   }
 
   _batch(operations, options) {

@@ -56,7 +56,7 @@ interface Commit {
 
 // native/database_calls.cc
 export function takeWarnings(): { kind: number; problem: string; advice: string }[] | undefined;
-export function checkWildcard(key: string): void;
+export function checkWildcard(source: Handle, stored: string, given: string): void;
 export function checkConflict(message: string, keys: Bytes[]): void;
 export function checkFolderPath(path: string): string;
 export function create(): Handle;

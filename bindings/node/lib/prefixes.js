@@ -6,8 +6,8 @@ const { types } = require("node:util");
 const { AbstractSublevel } = require("abstract-level");
 const { invalid, knownOptions, tagOf } = require("./arguments");
 const { registerCheckedEncodings, withCheckedEncodings } = require("./encodings");
-const { CLEAR, checkCalls } = require("./signatures");
-const { checkWildcard } = require("./warnings");
+const { CLEAR, checkCalls, isShared } = require("./signatures");
+const { endsWithWildcard, kCheckWildcard } = require("./warnings");
 
 const LAST_CODE_POINT = 0x10ffff;
 
@@ -34,7 +34,9 @@ function rangeOf(level, given) {
   if (!isKey(prefix) || !["utf8", "buffer", "view"].includes(encoding.commonName)) {
     throw invalid("a prefix must be a string or bytes, and needs the keyEncoding utf8, buffer or view");
   }
-  checkWildcard(prefix);
+  if (typeof prefix === "string" && endsWithWildcard(prefix)) {
+    (level.db ?? level)[kCheckWildcard](level.prefixKey(prefix, "utf8"), prefix);
+  }
   const start = encoding.commonName === "utf8" ? String(Buffer.from(prefix)) : Buffer.from(prefix);
   const end = endOf(start);
   const [lower, upper] = [range.gte ?? range.gt, range.lte ?? range.lt];
@@ -68,7 +70,7 @@ function checkClearOptions(level, options, extra) {
   if (sides.length === 0 && "type" in options) {
     throw invalid("clear takes a prefix or a range; deleteWhere() takes a filter");
   }
-  const mayNarrow = (name) => sides.length === 0 || isKey(options[name]);
+  const mayNarrow = (name) => !isShared(name, options[name]) && (sides.length === 0 || isKey(options[name]));
   knownOptions(Object.fromEntries(Object.keys(options).filter(mayNarrow).map((name) => [name, 1])), CLEAR);
 }
 

@@ -19,6 +19,12 @@ const OPEN = ["createIfMissing", "errorIfExists", "passive", "timeout", "readOnl
   "memoryBudget", "lockWait", "logArchive", "connect", "replyTimeout", "user", "password",
   "tlsCaFile", "tlsCertificateFile", "tlsKeyFile", ...DURABILITY, ...ENTRY];
 const CLASSIC_LEVEL_TUNING = /^(cacheSize|writeBufferSize|block(Size|RestartInterval)|max(OpenFiles|FileSize))$/;
+// Programs pass one options object to several calls. These mislead no call that ignores them.
+const SHARED = ["ttl", "upsert", "snapshot", "signal", "fillCache", "highWaterMark",
+  "highWaterMarkBytes", "createIfMissing", "compression", "memoryBudget", ...DURABILITY, ...ENTRY];
+// A list of keys or values would be a mistake.
+const isShared = (name, value) => SHARED.includes(name) ||
+  ((name === "keys" || name === "values") && typeof value === "boolean");
 
 // The number of parameters, and the options in the last one. Calls without a list of them have
 // none, or refuse unknown ones themselves.
@@ -33,7 +39,7 @@ const SIGNATURES = {
   iterator: [1, ITERATOR], keys: [1, ITERATOR], values: [1, ITERATOR], entriesSync: [1, ITERATOR],
   find: [3], findOne: [3], findPage: [3], countWhere: [3], explain: [3], deleteWhere: [3],
   countBy: [4], distinct: [4], group: [4], updateWhere: [4], updateOne: [4],
-  sublevel: [2, ["separator", "passive", ...ENTRY]], snapshot: [1, []], open: [1, OPEN], close: [0],
+  sublevel: [2, ["separator", "passive", ...ENTRY]], snapshot: [1, ["owner"]], open: [1, OPEN], close: [0],
   begin: [1], transaction: [2], commit: [0], rollback: [0], savepoint: [1], rollbackTo: [1],
   changes: [1], createIndex: [2], dropIndex: [1], rebuildIndex: [1], indexes: [0], batchJobs: [0],
   removeBatchJob: [1], sync: [0], flush: [0], compact: [0], verify: [0], statistics: [0],
@@ -46,8 +52,10 @@ const ADVICE = {
 // Set while a checked call passes its options on, as a sublevel does.
 let isInsideCall = false;
 
-// abstract-level passes the other options of its writes on to hooks and listeners.
+// abstract-level passes the other options of these calls on to hooks and listeners.
 function isForListener(level, call, name) {
+  if (call === "sublevel") return !level.hooks.newsub.noop;
+  if (call === "open") return level?.hooks.postopen.noop === false;
   if (call === "clear") return level.listenerCount("clear") > 0;
   return /^(put|del|batch|write|add)/.test(call) && !/expir|ttl/i.test(name) &&
     (!level.hooks.prewrite.noop || level.listenerCount("write") > 0);
@@ -65,6 +73,8 @@ function checkOptions(call, options, names, level) {
   for (const name in options) {
     if (names.includes(name) || options[name] === undefined) continue;
     if (types.isUint8Array(options)) return;
+    // Those of open() and sublevel() would be taken for defaults.
+    if (!names.includes("passive") && isShared(name, options[name])) continue;
     if (CLASSIC_LEVEL_TUNING.test(name) || isForListener(level, call, name)) continue;
     warn(`${call}() ignores the option '${name}'`, advice());
   }
@@ -72,7 +82,8 @@ function checkOptions(call, options, names, level) {
   if (names.includes("limit") && !Number.isInteger(limit ?? 0) && limit !== Infinity) {
     warn(`${call}() ignores a limit that is no integer`, "convert it with Number.parseInt()");
   }
-  if ((options.sync || options.durability) && level && "rollbackTo" in (level.db ?? level)) {
+  const isDurable = (options.sync || options.durability) && !names.includes("fillCache"); // no read
+  if (isDurable && level && "rollbackTo" in (level.db ?? level)) {
     warn("a write in a transaction has no durability of its own", "pass it where the transaction begins");
   }
 }
@@ -116,4 +127,4 @@ function checkCalls({ prototype }) {
   }
 }
 
-module.exports = { CLEAR, OPEN, OPERATION, PUT, checkCalls, checkCount, checkOptions };
+module.exports = { CLEAR, OPEN, OPERATION, PUT, checkCalls, checkCount, checkOptions, isShared };

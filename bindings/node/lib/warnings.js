@@ -35,10 +35,10 @@ function showWarnings() {
   for (const { kind, problem, advice } of warnings) warn(problem, advice, CODES[kind]);
 }
 
-function checkWildcard(key) {
-  if (typeof key !== "string" || !(key.endsWith("*") || key.endsWith("%"))) return;
-  native.checkWildcard(key);
-  showWarnings();
-}
+// Whether the string or bytes end with * or %.
+const endsWithWildcard = (key) => ["*", "%", 0x2a, 0x25].includes(key.at(-1));
 
-module.exports = { checkWildcard, showWarnings, warn };
+// The method of a database or transaction that checks such a prefix against the stored keys.
+const kCheckWildcard = Symbol("checkWildcard");
+
+module.exports = { endsWithWildcard, kCheckWildcard, showWarnings, warn };

@@ -34,9 +34,13 @@ napi_value take_warnings(const Call& call) {
   });
 }
 
-// (key or prefix)
+// (source, prefix as it is stored, prefix within its sublevel)
 napi_value check_key(const Call& call) {
-  if (const auto warning = check_wildcard(call[0].bytes())) keep_warnings({*warning});
+  const std::optional<Warning> warning = check_wildcard(call[2].bytes());
+  if (!warning) return nullptr;
+  WarningScope scope(Dialect::kSigned);
+  const KeyRange none = call.source().database().keys(call[1].bytes(), {.limit = 0});
+  if (none.status().ok() && !scope.warnings().empty()) keep_warnings({*warning});
   return nullptr;
 }
 

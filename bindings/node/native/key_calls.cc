@@ -178,9 +178,17 @@ napi_value submit_write(const Source& source, Write write, const Value& on_disk)
 
 // (source, onDisk, key, value, ttl)
 napi_value write_one(const Call& call) {
+  const Source& source = call.source();
+  // A shared commit would not check such a key.
+  if (call[4].is_undefined() && !source.transaction && check_wildcard(Bytes(call[2]).view())) {
+    const WriteOptions options{.durability = durability_of(call[1])};
+    return source.submit(kWriteQueue, [source, options, key = engine_key(call[2])] {
+      return status_reply(source.database().del(key, options));
+    });
+  }
   Write write;
   add_write(call[2], call[3], call[4], &write);
-  return submit_write(call.source(), std::move(write), call[1]);
+  return submit_write(source, std::move(write), call[1]);
 }
 
 // (source, onDisk, [key, value, ttl, key, value, ttl, ...])

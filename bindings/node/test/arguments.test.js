@@ -2,11 +2,12 @@
 "use strict";
 
 const assert = require("node:assert/strict");
+const { execFileSync } = require("node:child_process");
 const { test } = require("node:test");
 const { setImmediate: nextTurn } = require("node:timers/promises");
 const vm = require("node:vm");
 const ashlar = require("../lib");
-const { newFolder, withDatabase } = require("./support");
+const { newFolder, scriptOf, withDatabase } = require("./support");
 
 const messages = [];
 process.removeAllListeners("warning").on("warning", ({ message }) => messages.push(message));
@@ -99,6 +100,69 @@ inDatabase("ignored options say what is taken, once for each place", async (db) 
   await assertWarns(null, db, "put", "k", 1, { forTheListener: true });
   await assertWarns(/'expireIn'/, db, "put", "k", 1, { expireIn: 5 });
 });
+
+inDatabase("one options object serves several calls", async (db) => {
+  const options = { valueEncoding: "json", ttl: 60_000, sync: true, fillCache: false };
+  for (const level of [db, db.sublevel("s")]) {
+    await assertWarns(null, level, "put", "k", 1, options);
+    assert.equal(await assertWarns(null, level, "get", "k", options), 1);
+    await assertWarns(null, level, "keys", options);
+    await assertWarns(null, level, "del", "k", options);
+  }
+  await db.transaction((tx) => assertWarns(null, tx, "get", "k", options));
+  await assertWarns(/'ttl'/, db, "sublevel", "t", { ttl: 5 });
+  db.hooks.newsub.add(() => {});
+  await assertWarns(null, db, "sublevel", "t", { forTheHook: true });
+});
+
+inDatabase("clear takes the options of an iterator", async (db) => {
+  await db.batch([..."abcdefg"].map((key) => ({ type: "put", key, value: 1 })));
+  await assert.rejects(db.clear({ keys: ["a"] }), { code: "ASHLAR_INVALID_ARGUMENT" });
+  await nextTurn();
+  messages.length = 0;
+  await assertWarns(null, db, "clear", { keys: true, values: false, fillCache: false, limit: 5 });
+  assert.deepEqual(await db.keys().all(), ["f", "g"]);
+});
+
+inDatabase("a key may end with a wildcard", async (db) => {
+  async function check(level) {
+    await level.put("acl:ann", 1);
+    await level.put("acl:*", 1);
+    assert.deepEqual(await assertWarns(null, level, "keys", "acl:*"), ["acl:*"]);
+    for (const call of ["del", "del", "clear"]) await assertWarns(null, level, call, "acl:*");
+    assert.deepEqual(await level.keys("acl:").all(), ["acl:ann"]);
+  }
+  await db.transaction(check);
+  for (const level of [db, db.sublevel("s")]) {
+    await check(level);
+    await level.put("user:1", 1);
+    await assertWarns(/without wildcards/, level, "del", "user:*");
+    await assertWarns(/those keys is 'user:'/, level, "keys", "user:*");
+  }
+});
+
+test("a Buffer needs no isUtf8(), which Node 18.12 lacks", () => {
+  async function main(library, folder) {
+    const db = await library.open(folder);
+    await db.put("k", Buffer.from("text"));
+    process.stdout.write(await db.get("k"));
+  }
+  const script = `delete require("node:buffer").isUtf8; ${scriptOf(main, newFolder())}`;
+  assert.equal(execFileSync(process.execPath, ["-e", script], { encoding: "utf8" }), "text");
+});
+
+test("a typed array that keeps its bytes does not warn", withDatabase(async (db) => {
+  const numbers = Float32Array.of(1.5, -2);
+  for (const valueEncoding of ["buffer", "view"]) {
+    await assertWarns(null, db, "put", "k", numbers, { valueEncoding });
+    assert.deepEqual(await db.get("k", { valueEncoding: "buffer" }), Buffer.from(numbers.buffer));
+  }
+  for (const bytes of [new TextEncoder().encode("é\ufffd"), Buffer.from("é\ufffd")]) {
+    await assertWarns(null, db, "put", "k", bytes);
+    assert.equal(await db.get("k"), "é\ufffd");
+  }
+  await assertWarns(/"buffer" for bytes/, db, "put", "k", numbers);
+}));
 
 inDatabase("clear refuses what would widen it", async (db) => {
   await db.put("b", 1);
