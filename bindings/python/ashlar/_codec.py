@@ -1,20 +1,15 @@
 """Values of types that JSON lacks. The extension's encoder calls this module for each."""
-import dataclasses
 import datetime
 import enum
 import sys
 from typing import Any
 
 from ._errors import InvalidArgumentError
+from ._models import ModelWalk, dumps, is_dataclass, is_instance, is_model
 from ._types import EncodeHook
-from ._warnings import ComparisonWarning, warn
+from ._warnings import ArgumentWarning, ComparisonWarning, warn
 
 ORDERING_OPERATORS = frozenset({"$gt", "$gte", "$lt", "$lte", "$min", "$max"})
-
-
-def is_instance(value: object, module: str, name: str) -> bool:
-    """Like isinstance(), without the cost of importing a module that the program does not use."""
-    return isinstance(value, getattr(sys.modules.get(module), name, ()))
 
 
 def model_form(own: Any, as_json: Any) -> Any:
@@ -34,18 +29,42 @@ def common_form(value: Any) -> Any:
         return str(value)
     if isinstance(value, enum.Enum):
         return value.value
-    if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
-    if is_instance(value, "pydantic.main", "BaseModel"):
-        if hasattr(value, "model_dump"):
-            return model_form(value.model_dump(), value.model_dump(mode="json"))
-        return model_form(value.dict(), sys.modules["json"].loads(value.json()))
+    if is_dataclass(value):
+        return dumps(value)[0]
+    if is_model(value):
+        return model_form(*dumps(value))
     if isinstance(value, (set, frozenset)):
         try:
             return sorted(value)
         except TypeError:
             return sorted(value, key=repr)
     return value.tolist() if is_instance(value, "numpy", "ndarray") else value
+
+
+def member_form(own: Any, as_json: Any) -> Any:
+    """Converts a member of a dataclass or model without a hook.
+
+    It leaves to substitute() what has a standard form, or would not compare rightly as text.
+    """
+    if (isinstance(own, (float, datetime.datetime)) or is_dataclass(own) or is_model(own)
+            or is_instance(own, "decimal", "Decimal")):
+        return own
+    if (form := common_form(own)) is own:
+        return as_json
+    return list(map(member_form, form, form)) if isinstance(form, list) else member_form(form, form)
+
+
+def record_form(value: Any, path: list[str | int]) -> Any:
+    """Returns the form of a dataclass or model without a hook."""
+    def refuse(field: str, reason: str) -> None:
+        raise refusal(value, path, f"{field} {reason}, and would not be read back: store a dict")
+
+    return ModelWalk(member_form, refuse, True).form(value, *dumps(value, round_trip=True))
+
+
+def warn_of_loss(field: str, reason: str) -> None:
+    warn(f"encode_common() loses data: {field} {reason}; store a dict of the fields that you want",
+         ArgumentWarning)
 
 
 def encode_common(value: Any) -> Any:
@@ -55,6 +74,10 @@ def encode_common(value: Any) -> Any:
     dict, an Enum its value, a set a sorted list, and a numpy array a list. For Decimal as a
     number, pass exact_decimals=True to open().
     """
+    if is_model(value) or hasattr(value, "__pydantic_fields__") and is_dataclass(value):
+        own, as_json = dumps(value)
+        ModelWalk(lambda member, _: member, warn_of_loss, False).form(value, own, as_json)
+        return model_form(own, as_json)
     if (form := common_form(value)) is value:
         raise TypeError(f"encode_common() does not convert {type_name(value)}")
     return form
@@ -82,6 +105,8 @@ def advice_for(value: Any) -> str:
     if isinstance(value, datetime.datetime):
         return ("give it a time zone, as datetime.now(timezone.utc) does, or pass "
                 "encode=ashlar.encode_common to connect() or open()")
+    if hasattr(value, "get_secret_value"):
+        return "store its get_secret_value() if the database may hold it in clear text"
     if common_form(value) is not value:
         return "convert it, or pass encode=ashlar.encode_common to connect() or open()"
     if isinstance(value, (bytes, bytearray, memoryview)) or is_instance(value, "array", "array"):
@@ -128,6 +153,8 @@ def substitute(value: Any, hook: EncodeHook | None, path: list[str | int], is_fi
         if isinstance(value, datetime.datetime) and value.tzinfo and value.utcoffset() is not None:
             in_utc = value.astimezone(datetime.timezone.utc).isoformat(timespec="milliseconds")
             return in_utc.replace("+00:00", "Z")  # as JavaScript writes it
+        if is_dataclass(value) or is_model(value):
+            return record_form(value, path)
         raise refusal(value, path, advice_for(value))
     try:
         replacement = hook(value)

@@ -32,7 +32,7 @@ def decode(members):
 @pytest.mark.parametrize("value, name", [
     (NOON.replace(tzinfo=None), "datetime.datetime"),
     (Decimal(1), "decimal.Decimal"), (UUID(int=1), "uuid.UUID"),
-    (Order(1, 2), "Order"), (numpy.timedelta64(1, "D"), "timedelta64"), ({1: 2}, "not int"),
+    ({1}, "set"), (numpy.timedelta64(1, "D"), "timedelta64"), ({1: 2}, "not int"),
     (numpy.complex64(1), "complex64"), (numpy.float32("nan"), "NaN")])
 def test_an_error_names_the_field(db, value, name):
     document = {"id": 1, "lines": [{}, {"ok": [], "extra": value}]}
