@@ -6,6 +6,7 @@
 #include <cmath>
 #include <cstdlib>
 #include <filesystem>
+#include <set>
 #include <sstream>
 #include <thread>
 #include <unordered_map>
@@ -184,6 +185,10 @@ TEST_F(Documents, AFeedContinuesASnapshot) {
     ages.push_back(document_of<User>(commit.changes.at(0)).age);
   EXPECT_THAT(ages, ElementsAre(31));
   EXPECT_FALSE(feed.next(1ms).has_value());
+  db.del("user:1");
+  EXPECT_EQ(feed.begin()->changes.size(), 1U);  // it looks ahead, as std::views::filter does
+  EXPECT_TRUE(db.changes({.after = feed.token()}).next(1min).has_value());
+  EXPECT_TRUE(feed.next(1ms).has_value());
   feed.interrupt();
   EXPECT_TRUE(feed.begin() == feed.end());
 }
@@ -196,6 +201,22 @@ TEST_F(Documents, CompareAndSetComparesValues) {
   EXPECT_TRUE(db.compare_and_set("k", {{"a", 1}}, std::nullopt));
   EXPECT_TRUE(db.compare_and_set("k", db.get("k"), nullptr));
   EXPECT_EQ(db.get("k"), Json());
+
+  db.set("k", {{"name", "Al"}, {"age", 3}, {"unknown", UINT64_MAX}});
+  EXPECT_FALSE(db.compare_and_set("k", {{"name", "Al"}, {"age", 3}, {"unknown", -1}}, 0));
+  EXPECT_TRUE(db.compare_and_set("k", db.get<User>("k"), 0));
+}
+
+TEST_F(Documents, BracesMeanWhatTheyDoToJsonAndTakeStructs) {
+  db.set("k", {{"a", {1, "x", nullptr}}, {"b", {{"c", Json::array()}}}, {"d", {{1, 2}, {3, 4}}}});
+  EXPECT_EQ(db.get("k"), Json::parse(R"({"a":[1,"x",null],"b":{"c":[]},"d":[[1,2],[3,4]]})"));
+  db.patch("k", {{"$push", {{"users", User{"Al", 3}}}}});
+  EXPECT_EQ(db.get_path<int>("k", "users[0].age"), 3);
+  EXPECT_EQ(db.find<User>("k", {Json::object()}, {.keys_only = true}).begin()->key, "k");
+  EXPECT_EQ(make_key(Json("a"), Json(-1)), make_key("a", -1));
+  db.create_index("part", {.prefix = "k", .fields = {"a"}}, {{"b", 1}});
+  EXPECT_THAT(db.indexes().at(0).options.where, HasSubstr("b"));
+  db.drop_index("part");
 }
 
 TEST_F(Documents, AWriteRefusesANullFilter) {
@@ -257,6 +278,10 @@ TEST_F(Documents, ANumberThatDoesNotFitItsMemberIsAnError) {
   EXPECT_ERROR(db.get<Item>("k"), "$.weight");
   db.set("k", 300);
   EXPECT_ERROR(db.get<uint8_t>("k"), "the number at $ ");
+  for (const Json& element : Json{5'000'000'000, 19.99}) {
+    db.set("k", {element, 1});
+    EXPECT_ERROR(db.get<std::set<int>>("k"), "$[0]");
+  }
   db.set("k", -1);
   EXPECT_ERROR(db.get<uint64_t>("k"), "the number at $ ");
 }
@@ -267,7 +292,19 @@ struct Versioned {
   friend void from_json(const nlohmann::json& /*json*/, Versioned& /*value*/) {}
 };
 
+struct Rounded {
+  friend void to_json(nlohmann::json& json, const Rounded& value) { json = value.number; }
+  friend void from_json(const nlohmann::json& json, Rounded& value) {
+    value.number = std::min(std::lround(json.get<double>()), 1000L);
+  }
+  int64_t number = 0;
+};
+
 TEST_F(Documents, ANumberThatFitsIsNoError) {
+  for (const Json& number : Json{19.2, -19.2, 200.7, 1256, 1256.5}) {
+    db.set("k", number);
+    EXPECT_TRUE(db.get<Rounded>("k").has_value());
+  }
   db.set("k", {{"count", 1e3}, {"weight", 19.99}, {"unknown", 5'000'000'000}});
   EXPECT_EQ(db.get<Item>("k").value_or(Item{}).count, 1000U);
   db.set("k", {{"version", 257}});

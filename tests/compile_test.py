@@ -25,6 +25,11 @@ std::ostream& operator<<(std::ostream& out, StatusCode) { return out; }
 struct Record { char name[8]; unsigned size : 3; bool flag : 1; };
 extern Database* db; extern Transaction tx; extern JsonDatabase docs; extern ChangeFeed feed;
 extern std::filesystem::path path; extern std::vector<std::string> keys; extern std::string s;
+struct [[gnu::packed]] Packed { char tag; const char* data; unsigned size; };
+struct Slice { operator const char*() const; };
+struct Counter { operator int64_t(); };
+template <typename E> requires std::is_enum_v<E> std::ostream& operator<<(std::ostream&, E);
+extern Packed packed; extern const Record fixed; extern char unbounded[];
 extern Record record; extern int number;
 void use(const auto&...) {}
 """
@@ -37,6 +42,10 @@ RIGHT = [
     'use(db->set({"a\\0b", 3}, {}), db->set({s.data(), s.size()}, {s.begin(), s.end()}))',
     'use(db->set({record.name, record.size}, {record.name, record.name + 2}), db->get({}))',
     'use(db->set("k", {nullptr, 0}), db->set(s + "x", db->get_pinned("k").value()))',
+    'use(db->set(packed.data, {packed.data, packed.size}), db->set({Slice(), 3}, {s.data(), {}}))',
+    'use(db->set({fixed.name, 3}, {fixed.name, fixed.size}), db->set(unbounded, {unbounded, 2}))',
+    'use(db->set({s.data(), 0}, {s.data(), s.data() + 1}), db->set({record.name, 2}, record.name))',
+    'use(db->increment("k", Counter())); std::cout << IndexState::kReady',
     'use(db->compare_and_set("k", {}, s), db->compare_and_set("k", "a", std::nullopt))',
     'use(tx.compare_and_set("k", std::optional(s), {{s.data(), s.size()}}))',
     'use(db->get_many({"a", "b"}), db->get_many({}), get_each(*db, {"a", s}), get_each(*db, {}))',
@@ -72,7 +81,7 @@ WARNED = {
 REFUSED = [
     'use(db->set("balance", 0))', 'use(tx.insert("k", nullptr))', 'use(db->add("k", NULL))',
     'use(db->set("k", {"name", "Alice"}))', 'use(tx.set("k", {{"name", "Alice"}}))',
-    'use(db->set("k", {"age", 30}))', 'use(db->set("k", {"age", number}))',
+    'use(db->set("k", {"age", 30}))',
     'use(db->set("k", {"ok", true}))', 'use(db->set("k", {s.c_str(), "Alice"}))',
     'Batch().set("k", 0)', 'Update().set("n", 0)', 'Update().merge({"name", "Alice"})',
     'use(db->find("a", {{"name", "Alice"}}))', 'use(tx.delete_where("a", 0))',

@@ -4,11 +4,11 @@
 // They are types rather than further overloads, so that &Database::set names one function.
 #pragma once
 
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
 #include <iterator>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -35,73 +35,93 @@ concept FilesystemPath = requires(const T& path) {
   std::string_view(path.native());
 };
 
-template <typename T>
-concept Literal = std::is_bounded_array_v<std::remove_reference_t<T>> &&
-                  std::is_const_v<std::remove_reference_t<T>>;
-
 // What std::string_view would take for a null pointer.
 template <typename T>
 concept Null = std::is_integral_v<T> || std::is_null_pointer_v<T>;
 
+// A class that converts to `Target`. A conversion cannot be followed by another one implicitly.
+template <typename T, typename Target>
+concept ClassFor = std::is_class_v<std::remove_cvref_t<T>> && std::is_convertible_v<T, Target>;
+
+inline constexpr std::string_view kPairIsNoText =
+    "{name, value} is not text; ashlar/ashlar.h stores documents";
+
+// NOLINTBEGIN(google-explicit-constructor, bugprone-forwarding-reference-overload)
+
+// As a parameter it takes what a T would, but is a worse match than an array.
+template <typename T>
+struct Plain {
+  constexpr Plain(T given = {}) : value(given) {}
+  template <ClassFor<T> Given>
+  constexpr Plain(Given&& given) : value(std::forward<Given>(given)) {}
+
+  T value;
+};
+
+struct EndPointer {
+  template <OneOf<char*, const char*> Pointer>
+  constexpr EndPointer(Pointer given) : value(given) {}
+
+  const char* value;
+};
+
 // The 3 of {"a\0b", 3}. The 30 of {"age", 30} does not compile.
 template <std::size_t kArraySize>
-struct LiteralLength {
-  template <OneOf<int> Int>  // NOLINTNEXTLINE(google-explicit-constructor)
-  consteval LiteralLength(Int length) : value(static_cast<std::size_t>(length)) {
-    if (value > kArraySize) refuse("{name, value} is not text; ashlar/ashlar.h stores documents");
+struct LengthInArray {
+  template <std::same_as<int> Int>
+  consteval LengthInArray(Int&& length) : value(checked(length)) {}
+  template <std::integral Number>
+  constexpr LengthInArray(const Number& length) : value(checked(length)) {}
+  template <OneOf<bool, char> Other>
+  LengthInArray(Other&&) = delete;  // {name, value} is not text: see ashlar/ashlar.h
+
+  // An array of one character may be the start of a longer record.
+  static constexpr std::size_t checked(auto length) {
+    if (kArraySize > 1 && static_cast<std::size_t>(length) > kArraySize) refuse(kPairIsNoText);
+    return static_cast<std::size_t>(length);
   }
+
   std::size_t value;
 };
 
 // A std::string_view, or a std::filesystem::path. It refers to its argument.
-// NOLINTBEGIN(google-explicit-constructor, bugprone-forwarding-reference-overload)
 class Text : public std::string_view {
  public:
   constexpr Text() = default;
-  template <Textual T>
-  constexpr Text(T&& text) : std::string_view(not_null(std::forward<T>(text))) {}
+  constexpr Text(const char* text) : std::string_view(not_null(text)) {}
+  template <ClassFor<std::string_view> T>
+  constexpr Text(T&& text) : std::string_view(implicitly(std::forward<T>(text))) {}
   template <FilesystemPath T>
   Text(const T& path) : std::string_view(path.native()) {}
   Text(std::nullptr_t) = delete;  // 0 is not text: write "0", or use ashlar/ashlar.h
 
-  // {data, size} and {begin, end}
-  template <typename Begin, typename End>
-    requires std::is_constructible_v<std::string_view, Begin&, const End&> &&
-             (!std::is_array_v<End>) && (!OneOf<End, bool, char>) &&
-             (!Literal<Begin> || !OneOf<End, int>)
-  constexpr Text(Begin&& begin, const End& end) : std::string_view(between(begin, end)) {}
-  constexpr Text(std::nullptr_t, std::size_t) {}
+  // {data, size}
+  constexpr Text(Plain<const char*> data, Plain<std::size_t> size)
+      : std::string_view(data.value, size.value) {}
   template <std::size_t kSize>
-  constexpr Text(const char (&literal)[kSize], std::type_identity_t<LiteralLength<kSize>> length)
-      : std::string_view(literal, length.value) {}
+  constexpr Text(char (&buffer)[kSize], Plain<std::size_t> size)
+      : std::string_view(buffer, size.value) {}
+  template <std::size_t kSize>
+  constexpr Text(const char (&literal)[kSize], std::type_identity_t<LengthInArray<kSize>> size)
+      : std::string_view(literal, size.value) {}
+
+  // {begin, end}
+  template <typename Begin, typename End>
+    requires std::is_class_v<Begin> && std::sized_sentinel_for<End, Begin>
+  constexpr Text(Begin begin, End end) : std::string_view(begin, end) {}
+  constexpr Text(Plain<const char*> begin, EndPointer end)
+      : std::string_view(begin.value, end.value) {}
+  template <std::size_t kSize>
+  constexpr Text(const char (&literal)[kSize], EndPointer end)
+      : std::string_view(literal, LengthInArray<kSize>::checked(end.value - literal)) {}
   template <typename Name, std::size_t kSize>
   Text(Name&&, const char (&)[kSize]) = delete;  // {name, value} is not text: see ashlar/ashlar.h
 
  private:
-  template <typename T>
-  static constexpr std::string_view not_null(T&& text) {
-    if constexpr (std::is_pointer_v<std::remove_reference_t<T>>) {
-      if (text == nullptr) refuse("a null pointer is not text");
-    }
-    return std::forward<T>(text);
-  }
-
-  template <typename Begin, typename End>
-  static constexpr std::string_view between(Begin& begin, const End& end) {
-    std::size_t size = 0;
-    if constexpr (std::is_convertible_v<End, std::size_t>) {
-      size = static_cast<std::size_t>(end);
-    } else {
-      size = std::string_view(begin, end).size();
-    }
-    // An array of one character may be the start of a longer record.
-    if (std::extent_v<Begin> > 1 && size > std::extent_v<Begin>)
-      refuse("{name, value} is not text; ashlar/ashlar.h stores documents");
-    if constexpr (std::is_convertible_v<Begin&, const char*>) {
-      return {static_cast<const char*>(begin), size};
-    } else {
-      return {std::to_address(begin), size};
-    }
+  static constexpr std::string_view implicitly(std::string_view text) { return text; }
+  static constexpr const char* not_null(const char* text) {
+    if (text == nullptr) refuse("a null pointer is not text");
+    return text;
   }
 };
 
@@ -113,7 +133,8 @@ class OptionalText : public std::optional<std::string_view> {
     requires std::is_convertible_v<T, std::optional<std::string_view>> && (!Textual<T>) &&
              (!OneOf<T, std::nullptr_t, OptionalText>)
   constexpr OptionalText(T&& text) : optional(std::forward<T>(text)) {}
-  template <Textual T>
+  constexpr OptionalText(const char* text) : optional(Text(text)) {}
+  template <ClassFor<std::string_view> T>
   constexpr OptionalText(T&& text) : optional(Text(std::forward<T>(text))) {}
   constexpr OptionalText(Text text) : optional(text) {}
   OptionalText(std::nullptr_t) = delete;  // write std::nullopt for an absent key
@@ -127,9 +148,8 @@ class Flag {
     requires std::is_scalar_v<T> && std::is_convertible_v<T, bool>
   ASHLAR_USAGE_WARNING("this argument is a bool, such as reverse or upsert, not a limit or a TTL")
   constexpr Flag(T is_set) : is_set_(static_cast<bool>(is_set)) {}
-  template <typename T>
-    requires std::is_class_v<T> && std::is_convertible_v<const T&, bool>
-  constexpr Flag(const T& is_set) : is_set_(is_set) {}
+  template <ClassFor<bool> T>
+  constexpr Flag(T&& is_set) : is_set_(std::forward<T>(is_set)) {}
 
   constexpr operator bool() const { return is_set_; }
 
@@ -145,9 +165,8 @@ class Integer {
     requires std::is_floating_point_v<T>
   ASHLAR_USAGE_WARNING("this argument is an integer, and loses its fraction")
   constexpr Integer(T value) : value_(static_cast<int64_t>(value)) {}
-  template <typename T>
-    requires std::is_class_v<T> && std::is_convertible_v<const T&, int64_t>
-  constexpr Integer(const T& value) : value_(value) {}
+  template <ClassFor<int64_t> T>
+  constexpr Integer(T&& value) : value_(std::forward<T>(value)) {}
 
   constexpr operator int64_t() const { return value_; }
 

@@ -35,6 +35,13 @@ namespace ashlar {
 // Threads:   one at a time.
 class [[nodiscard]] Tx : public document_internal::Calls<document_internal::OnTransaction> {
  public:
+  Tx(Tx&&) noexcept = default;
+  Tx& operator=(Tx&& other) noexcept {
+    place_.transaction = std::move(other.place_.transaction);  // ends before its database does
+    place_.database = std::move(other.place_.database);
+    return *this;
+  }
+
   // It throws kConflict if another commit has changed what this one read.
   void commit() {
     const Status committed = place_.transaction.commit();
@@ -130,11 +137,21 @@ class Db : public document_internal::Calls<document_internal::OnDatabase> {
   Feed changes(const ChangeOptions& options = {}) const {
     return {place_.database, or_throw(database().changes(options))};
   }
+  template <argument_internal::Textual Prefix>
+  Feed changes(const Prefix& prefix) const {
+    return changes({.prefix = std::string(Text(prefix))});
+  }
 
   // --- Indexes; see ashlar/index.h ---
 
   void create_index(Text name, const IndexOptions& options) {
     or_throw(database().create_index(name, options));
+  }
+  // An index of the documents that match `where`.
+  void create_index(Text name, IndexOptions options, const document_internal::Filter& where) {
+    if (!options.where.empty()) throw Error(Status::invalid_argument("an index takes one filter"));
+    options.where = where.text;
+    create_index(name, options);
   }
   void drop_index(Text name) { or_throw(database().drop_index(name)); }
   void rebuild_index(Text name) { or_throw(database().rebuild_index(name)); }
@@ -152,6 +169,8 @@ class Db : public document_internal::Calls<document_internal::OnDatabase> {
                                    const BatchJobOptions& options = {}) {
     return or_throw(ashlar::delete_where_in_batches(database(), prefix, filter.text, options));
   }
+  std::vector<BatchJobInfo> batch_jobs() const { return or_throw(ashlar::batch_jobs(database())); }
+  void remove_batch_job(Text name) { or_throw(ashlar::remove_batch_job(database(), name)); }
 
   // --- The rest ---
 

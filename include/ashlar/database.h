@@ -28,7 +28,7 @@
 //          or not, wholly, once the database is opened anew, and until then writes end in
 //          kReadOnly. Work in the background ends in kOutOfMemory, as seen by flush() and the other
 //          calls that wait for it, and is tried again.
-// Misuse:  a null pointer in place of text throws an ashlar::Error, as it would in std::string.
+// Misuse:  a null pointer for a Text throws an ashlar::Error, much as it would in std::string.
 #pragma once
 
 #include <chrono>

@@ -13,8 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "ashlar/error.h"
-#include "ashlar/json_conversion.h"
+#include "ashlar/document_arguments.h"
 #include "ashlar/rows.h"
 #include "ashlar/time.h"
 
@@ -30,88 +29,11 @@ struct PatchOptions {
 
 namespace document_internal {
 
-using argument_internal::Text;
-using json_internal::Doubt;
-
-inline std::string undoubted(Result<std::string> text, const Doubt& doubt) {
-  if (doubt) throw Error(Status::invalid_argument(doubt->text()));
-  return or_throw(std::move(text));
-}
-
 template <typename T>
 std::optional<T> if_found(Result<T> result) {
   if (result.status().is(StatusCode::kNotFound)) return std::nullopt;
   return or_throw(std::move(result));
 }
-
-// NOLINTBEGIN(google-explicit-constructor)
-
-// An argument that is stored: a Json, also in braces, or what converts to one. {} is an object.
-struct Value {
-  Value() = default;
-  Value(Json::initializer_list_t members) : Value(Json(members)) {}
-  template <typename T>
-  Value(const T& value) {
-    constexpr bool kConverts = json_internal::Struct<T> || std::is_convertible_v<const T&, Json>;
-    static_assert(
-        kConverts,
-        "this type has no JSON form: see NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE for a struct, "
-        "and ashlar::Time for a time");
-    if constexpr (kConverts) {
-      Doubt doubt;
-      text = undoubted(json_internal::text_of(value, &doubt), doubt);
-    }
-  }
-
-  std::string text = "{}";
-};
-
-// A Value, or std::nullopt for an absent key.
-struct OptionalValue {
-  OptionalValue(std::nullopt_t /*absent*/) {}
-  OptionalValue(Json::initializer_list_t members) : text(Value(members).text) {}
-  template <typename T>
-  OptionalValue(const T& value) : text(Value(value).text) {}
-  template <typename T>
-  OptionalValue(const std::optional<T>& value) {
-    if (value) text = Value(*value).text;
-  }
-
-  std::optional<std::string> text;
-};
-
-// A filter or update: a Json object, or text in the language of QUERIES.md. A write refuses null
-// and empty text, which are what a missing part of a request gives.
-template <bool kWrites>
-struct Query {
-  Query() = default;
-  Query(Json::initializer_list_t members) : text(text_of(members)) {}
-  template <typename T>
-  Query(const T& given) {
-    if constexpr (argument_internal::Textual<const T&>) {
-      text = Text(given);
-      if (kWrites && text.find_first_not_of(" \t\r\n") == std::string::npos) {
-        throw Error(Status::invalid_argument(
-            "the filter or update of a write is empty text; to match all documents, write {}"));
-      }
-    } else if constexpr (json_internal::Struct<T>) {
-      text = text_of(nlohmann::json(given));
-    } else {
-      text = text_of(given);
-    }
-  }
-  static std::string text_of(const json_internal::Object& object) {
-    Doubt doubt;
-    return undoubted(object.text(kWrites, &doubt), doubt);
-  }
-
-  std::string text = "{}";
-};
-using Filter = Query<false>;
-using WriteFilter = Query<true>;
-using Patch = Query<true>;
-
-// NOLINTEND(google-explicit-constructor)
 
 // Database and Transaction spell their options differently. These two classes hide that: read(),
 // scan() and write() pass a call its target, followed by that target's last arguments.
@@ -236,23 +158,23 @@ class Reads {
 
   // --- Queries ---
 
-  // With QueryOptions::keys_only, each value is read from null.
+  // With QueryOptions::keys_only, each value is a T{}.
   template <typename T = Json>
   Rows<Keyed<T>> find(Text prefix, const Filter& filter = {},
                       const QueryOptions& options = {}) const {
     const auto call = [&](auto& on, const auto& how) { return on.find(prefix, filter.text, how); };
     return {place_.database, place_.query(options, call),
             [keys_only = options.keys_only](const Entry& entry) {
-              return keyed<T>({entry.key, keys_only ? "null" : entry.value});
+              return found_row<T>(entry, keys_only);
             }};
   }
   template <typename T = Json>
   std::optional<Keyed<T>> find_one(Text prefix, const Filter& filter = {},
                                    const QueryOptions& options = {}) const {
-    Result<Document> found = place_.query(
-        options, [&](auto& on, const auto& how) { return on.find_one(prefix, filter.text, how); });
-    if (found.ok() && options.keys_only) found->value = "null";
-    return if_found(json_internal::keyed<T>(found));
+    const std::optional<Document> found = if_found(place_.query(
+        options, [&](auto& on, const auto& how) { return on.find_one(prefix, filter.text, how); }));
+    if (!found) return std::nullopt;
+    return found_row<T>({found->key, found->value}, options.keys_only);
   }
   uint64_t count_where(Text prefix, const Filter& filter = {},
                        const QueryOptions& options = {}) const {
@@ -312,6 +234,13 @@ class Reads {
   static Keyed<T> keyed(const Entry& entry) {
     return or_throw(json_internal::keyed<T>(entry.key, entry.value));
   }
+  template <typename T>
+  static Keyed<T> found_row(const Entry& entry, bool keys_only) {
+    if constexpr (std::is_default_constructible_v<T>) {
+      if (keys_only) return {std::string(entry.key), T()};
+    }
+    return keyed<T>(entry);
+  }
   EntryRange entries(Text prefix, const RangeOptions& options) const {
     return place_.scan(options, [&](auto& on, auto... how) { return on.prefix(prefix, how...); });
   }
@@ -370,8 +299,9 @@ class Calls : public Reads<Place> {
                     const WriteOptions& options = {}) {
     return apply(options, [&](auto& on, auto how) { return on.increment(key, delta, how); });
   }
-  // Stores `desired` if the key holds `expected`, and returns whether it did. The order of members
-  // and the spelling of numbers do not count, so that what get() has returned is equal.
+  // Stores `desired` if the key holds `expected`, and returns whether it did. It compares the
+  // document as get() would return it, so the order of members does not count, nor do those that a
+  // struct lacks.
   bool compare_and_set(Text key, const OptionalValue& expected, const OptionalValue& desired,
                        const WriteOptions& options = {}) {
     for (std::optional<std::string> stored = expected.text;;) {
@@ -381,8 +311,8 @@ class Calls : public Reads<Place> {
       if (apply(options, swap)) return true;
       if (!expected.text) return false;
       stored = if_found(place_.target().get(key));
-      const auto now = json_internal::parse<nlohmann::json>(stored.value_or(""));
-      if (!now.ok() || *now != nlohmann::json::parse(*expected.text)) return false;
+      const std::string now = stored ? expected.as_read(*stored) : "";
+      if (now.empty() || now != expected.as_read(*expected.text)) return false;
     }
   }
   // Changes parts of a document atomically, with a merge patch or with operators such as $inc.

@@ -91,8 +91,8 @@ enum class IndexState : unsigned char {
 // "building", "ready", "failed".
 std::string_view to_string(IndexState state);
 template <typename Traits>
-auto& operator<<(std::basic_ostream<char, Traits>& out, IndexState state) {
-  return out << to_string(state);
+auto& operator<<(std::basic_ostream<char, Traits>& out, print_internal::Named<IndexState> state) {
+  return out << to_string(state.value);
 }
 
 // An index as it is at this moment.

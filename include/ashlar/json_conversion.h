@@ -2,6 +2,7 @@
 // of those.
 #pragma once
 
+#include <algorithm>
 #include <cmath>
 #include <new>
 #include <nlohmann/json.hpp>
@@ -70,7 +71,8 @@ Result<AnyJson> parse(std::string_view text) {
 }
 
 // Returns the path, such as ".items[0].price", of the first scalar in `document` for which
-// is_wanted(scalar, counterpart) holds. The counterpart is at the same path in `other`.
+// is_wanted(scalar, counterpart) holds. The counterpart is at the same path in `other`, and is an
+// array if the scalar has another place in that array, or none.
 template <typename Document, typename Other, typename Predicate>
 std::optional<std::string> find_scalar(Document& document, const Other& other,
                                        const Predicate& is_wanted) {
@@ -83,11 +85,14 @@ std::optional<std::string> find_scalar(Document& document, const Other& other,
     if (&document == &other) {
       counterpart = &*each;
     } else if (document.is_array()) {
-      counterpart = index < other.size() ? &other[index] : nullptr;
+      const bool is_in_place =
+          index < other.size() &&
+          (!each->is_number() || other[index].is_number_float() || *each == other[index]);
+      counterpart = is_in_place ? &other[index] : &other;
     } else if (const auto found = other.find(each.key()); found != other.end()) {
       counterpart = &*found;
     }
-    if (counterpart == nullptr) continue;
+    if (counterpart == nullptr || (counterpart == &other && each->is_structured())) continue;
     if (const auto path = find_scalar(*each, *counterpart, is_wanted))
       return (document.is_array() ? "[" + std::to_string(index) + "]" : "." + each.key()) + *path;
   }
@@ -169,45 +174,66 @@ class Object {
 
 // --- Reading ---
 
-// Whether static_cast may have made `read` of the different number `stored`.
+// Whether `read` differs from `stored`, and static_cast may have made one of the other.
 template <typename AnyJson>
-bool is_narrowed(const AnyJson& stored, const AnyJson& read) {
+bool may_be_cast(const AnyJson& stored, const AnyJson& read) {
   if (!stored.is_number() || !read.is_number()) return false;
   const auto before = stored.template get<double>(), after = read.template get<double>();
   if (read.is_number_float()) return !std::isfinite(after);
-  if (stored.is_number_float())
-    return before != after && (std::trunc(before) == after || before < 0 || before > INT8_MAX);
+  if (stored.is_number_float()) {
+    return before != after &&
+           (std::abs(before) > INT32_MAX || std::fmod(std::trunc(before) - after, 256) == 0);
+  }
   const uint64_t lost = stored.template get<uint64_t>() - read.template get<uint64_t>();
   return lost == 0 ? (before < 0) != (after < 0) : lost % 256 == 0;
 }
 
+// A conversion may also round, limit, reorder or ignore numbers on purpose. So this tries other
+// numbers in place of the stored one, and checks that T reads them as a cast would.
+template <typename AnyJson>
+bool behaves_as_cast(const AnyJson& stored, const AnyJson& read, const auto& reads_alike) {
+  if (!reads_alike(read)) return false;
+  if (!stored.is_number_float()) return !reads_alike(stored.template get<uint64_t>() ^ 1U);
+  const auto before = stored.template get<double>();
+  if (std::abs(before) > INT32_MAX) return !reads_alike(1);
+  return reads_alike(std::trunc(before) + std::copysign(0.9, before)) && !reads_alike(before + 2);
+}
+
 // nlohmann-json casts any number to the type of its member. To find a number that has changed, this
 // converts `value` back, and compares that with `stored`.
-//
-// A conversion may also reorder elements, or ignore a field. So a difference counts only if the
-// number that was read gives the same value as the stored one, and another number does not.
 template <typename T, typename AnyJson>
 std::optional<std::string> find_narrowed(AnyJson& stored, const T& value) {
   const auto may_not_fit = [](const AnyJson& number, const AnyJson& /*same*/) {
     return number.is_number() &&
            (!number.is_number_unsigned() || number.template get<uint64_t>() > INT8_MAX);
   };
+  const auto attempt = [](const auto& convert) -> std::optional<AnyJson> {
+    try {
+      return std::optional<AnyJson>(std::in_place, convert());
+    } catch (const std::exception&) {
+      return std::nullopt;
+    }
+  };
   if (!find_scalar(stored, stored, may_not_fit)) return std::nullopt;
-  const AnyJson read(value);
-  int trials_left = 16;  // each converts the whole document
-  return find_scalar(stored, read, [&](AnyJson& number, const AnyJson& result) {
-    if (!is_narrowed(number, result) || trials_left-- <= 0) return false;
+  const std::optional<AnyJson> read = attempt([&]() -> const T& { return value; });
+  if (!read) return std::nullopt;
+  // A trial converts the whole document, and a search reads a whole array.
+  int trials_left = 16, searches_left = 256;
+  return find_scalar(stored, *read, [&](AnyJson& number, const AnyJson& counterpart) {
     const auto reads_alike = [&](AnyJson other) {
       std::swap(number, other);
-      bool is_alike = false;
-      try {
-        is_alike = AnyJson(stored.template get<T>()) == read;
-      } catch (const std::exception&) {  // NOLINT(bugprone-empty-catch): T refuses that number
-      }
+      const auto again = attempt([&] { return stored.template get<T>(); });
       std::swap(number, other);
-      return is_alike;
+      return again && *again == *read;
     };
-    return reads_alike(result) && !reads_alike(result == 1 ? 2 : 1);
+    const auto is_cast = [&](const AnyJson& result) {
+      return may_be_cast(number, result) && trials_left-- > 0 &&
+             behaves_as_cast(number, result, reads_alike);
+    };
+    if (!counterpart.is_array()) return is_cast(counterpart);
+    return may_not_fit(number, number) && searches_left-- > 0 &&
+           std::find(counterpart.begin(), counterpart.end(), number) == counterpart.end() &&
+           std::any_of(counterpart.begin(), counterpart.end(), is_cast);
   });
 }
 

@@ -42,6 +42,11 @@ template <typename T>
 KeyPart to_part(const T& part) {
   if constexpr (Integer<T>) {
     return std::conditional_t<std::is_signed_v<T>, int64_t, uint64_t>{part};
+  } else if constexpr (requires { part.is_number_unsigned(); }) {  // a Json
+    if (part.is_string()) return part.template get<std::string>();
+    if (part.is_number_unsigned()) return part.template get<uint64_t>();
+    if (part.is_number_integer()) return part.template get<int64_t>();
+    argument_internal::refuse("a part of a key is a text, an integer or a time");
   } else if constexpr (argument_internal::Textual<const T&>) {
     return std::string(argument_internal::Text(part));
   } else if constexpr (std::is_same_v<T, KeyPart>) {

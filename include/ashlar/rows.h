@@ -134,6 +134,8 @@ T document_of(const Change& change) {
 //   for (const ashlar::ChangeSet& commit : db.changes({.prefix = "user:"}))
 //     for (const ashlar::Change& change : commit.changes) …
 //
+// After a `break`, the next loop or next() starts with the commit that the loop was at.
+//
 // Ownership: it keeps the database open.
 // Threads:   one at a time, except for interrupt().
 class Feed {
@@ -144,51 +146,64 @@ class Feed {
     using difference_type = std::ptrdiff_t;
 
     explicit Iterator(Feed* feed) : feed_(feed) {}
-    const ChangeSet& operator*() const { return *fetch(); }
-    // It does not wait yet, so that std::views::take can end.
+    const ChangeSet& operator*() const {
+      return feed_->peek(kForever).value();
+    }  // NOLINT(bugprone-unchecked-*)
+    const ChangeSet* operator->() const { return &**this; }
+    // It does not wait for the next commit, so that std::views::take can end.
     Iterator& operator++() {
-      fetch().reset();
+      feed_->next();
       return *this;
     }
     void operator++(int) { ++*this; }
-    bool operator==(std::default_sentinel_t) const { return !fetch(); }
+    bool operator==(std::default_sentinel_t) const { return !feed_->peek(kForever); }
 
    private:
-    std::optional<ChangeSet>& fetch() const {
-      if (!commit_) commit_ = feed_->next();
-      return commit_;
-    }
-
     Feed* feed_;
-    mutable std::optional<ChangeSet> commit_;
   };
 
   Feed(std::shared_ptr<Database> database, ChangeFeed feed)
-      : database_(std::move(database)), feed_(std::move(feed)) {}
+      : state_(new State{std::move(database), std::move(feed)}) {}
 
   // Waits for the next commit; nullopt after interrupt(). It throws kNotFound if the feed is too
   // far behind: start again from a snapshot.
-  std::optional<ChangeSet> next() { return next(std::chrono::milliseconds::max()); }
+  std::optional<ChangeSet> next() { return next(kForever); }
   // It also returns nullopt after `timeout`.
   std::optional<ChangeSet> next(std::chrono::milliseconds timeout) {
-    auto commit = feed_.next(timeout);
-    if (!commit.ok() && *is_interrupted_) return std::nullopt;
-    return or_throw(std::move(commit));
+    return std::exchange(peek(timeout), std::nullopt);
   }
-  // Resumes after all that next() has returned or passed over.
-  std::string token() const { return feed_.token(); }
+  // Resumes after all that next() has returned, and that a loop has advanced past.
+  std::string token() const {
+    return state_->current ? state_->earlier_token : state_->feed.token();
+  }
   void interrupt() {
-    *is_interrupted_ = true;
-    feed_.interrupt();
+    state_->is_interrupted = true;
+    state_->feed.interrupt();
   }
 
   Iterator begin() { return Iterator(this); }
   std::default_sentinel_t end() const { return {}; }
 
  private:
-  std::shared_ptr<Database> database_;
-  ChangeFeed feed_;
-  std::unique_ptr<std::atomic<bool>> is_interrupted_ = std::make_unique<std::atomic<bool>>();
+  static constexpr std::chrono::milliseconds kForever = std::chrono::milliseconds::max();
+
+  struct State {
+    std::shared_ptr<Database> database;
+    ChangeFeed feed;
+    std::optional<ChangeSet> current{};  // a loop is at it
+    std::string earlier_token{};         // resumes before `current`
+    std::atomic<bool> is_interrupted{false};
+  };
+
+  std::optional<ChangeSet>& peek(std::chrono::milliseconds timeout) {
+    if (state_->current) return state_->current;
+    state_->earlier_token = state_->feed.token();
+    auto commit = state_->feed.next(timeout);
+    if (commit.ok() || !state_->is_interrupted) state_->current = or_throw(std::move(commit));
+    return state_->current;
+  }
+
+  std::unique_ptr<State> state_;
 };
 
 }  // namespace ashlar

@@ -35,9 +35,18 @@ enum class StatusCode : unsigned char {
 
 // The code's name as printed: "not found", "invalid argument", …
 std::string_view to_string(StatusCode code);
+
+namespace print_internal {
+// Reached by a conversion, so that any operator of the program comes first.
+template <typename Enum>
+struct Named {
+  Named(Enum given) : value(given) {}  // NOLINT(google-explicit-constructor)
+  Enum value;
+};
+}  // namespace print_internal
 template <typename Traits>
-auto& operator<<(std::basic_ostream<char, Traits>& out, StatusCode code) {
-  return out << to_string(code);
+auto& operator<<(std::basic_ostream<char, Traits>& out, print_internal::Named<StatusCode> code) {
+  return out << to_string(code.value);
 }
 
 // Refines a code for Ashlar's own layers. Its values are not part of the API.

@@ -55,6 +55,8 @@ class Time {
   constexpr Time operator-(std::chrono::duration<Count, Unit> span) const {
     return point_ - limited(span);
   }
+  constexpr Time& operator+=(auto span) { return *this = *this + span; }
+  constexpr Time& operator-=(auto span) { return *this = *this - span; }
   template <typename Traits>
   friend auto& operator<<(std::basic_ostream<char, Traits>& out, const Time& time) {
     return out << time.to_string();

@@ -88,7 +88,7 @@ class Update {
   Update& operators(Text json) { return add(Kind::kOperators, {}, json); }
 
   // If the key is missing, applies the changes to {} and stores the result, with the call's ttl.
-  Update& upsert(bool enabled = true) {
+  Update& upsert(argument_internal::Flag enabled = true) {
     upsert_ = enabled;
     return *this;
   }

@@ -1,0 +1,143 @@
+// The parameter types of ashlar/ashlar.h that become JSON text. Programs do not name them.
+#pragma once
+
+#include <algorithm>
+#include <initializer_list>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+
+#include "ashlar/error.h"
+#include "ashlar/json_conversion.h"
+
+namespace ashlar::document_internal {
+
+using argument_internal::Text;
+using json_internal::Doubt;
+
+inline std::string undoubted(Result<std::string> text, const Doubt& doubt) {
+  if (doubt) throw Error(Status::invalid_argument(doubt->text()));
+  return or_throw(std::move(text));
+}
+
+// NOLINTBEGIN(google-explicit-constructor)
+
+template <typename T>
+constexpr bool has_json_form() {
+  constexpr bool kConverts = json_internal::Struct<T> || std::is_convertible_v<const T&, Json>;
+  static_assert(kConverts,
+                "this type has no JSON form: see NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE for a struct, "
+                "and ashlar::Time for a time");
+  return kConverts;
+}
+
+// An element of a list in braces. The list means what it does to Json, which takes no structs
+// there.
+struct Element {
+  Element() = default;
+  Element(Json&& value) : json(std::move(value)) {}
+  template <typename T>
+  Element(const T& value) {
+    if constexpr (json_internal::Struct<T>) {
+      json = nlohmann::json(value);
+    } else if constexpr (has_json_form<T>()) {
+      json = value;
+    }
+  }
+  Element(std::initializer_list<Element> elements) {
+    const bool is_object = std::ranges::all_of(elements, [](const Element& each) {
+      return each.json.is_array() && each.json.size() == 2 && each.json[0].is_string();
+    });
+    json = Json(is_object ? Json::value_t::object : Json::value_t::array);
+    if (!is_object) json.get_ref<Json::array_t&>().reserve(elements.size());
+    for (const Element& each : elements) {
+      if (is_object) {
+        json.emplace(each.json[0].get_ref<const std::string&>(), std::move(each.json[1]));
+      } else {
+        json.push_back(std::move(each.json));
+      }
+    }
+  }
+
+  mutable Json json;  // a list's elements are const
+};
+
+// An argument that is stored: a Json, a list in braces, or what converts to Json. {} is an object.
+struct Value {
+  Value() = default;
+  Value(std::initializer_list<Element> elements) : Value(Element(elements).json) {}
+  template <typename T>
+  Value(const T& value) {
+    if constexpr (has_json_form<T>()) {
+      Doubt doubt;
+      text = undoubted(json_internal::text_of(value, &doubt), doubt);
+    }
+  }
+
+  std::string text = "{}";
+};
+
+// A Value, or std::nullopt for an absent key.
+struct OptionalValue {
+  OptionalValue() = delete;  // write std::nullopt for an absent key, or Json::object()
+  OptionalValue(std::nullopt_t /*absent*/) {}
+  OptionalValue(std::initializer_list<Element> elements) : OptionalValue(Element(elements).json) {}
+  template <typename T>
+  OptionalValue(const T& value) : text(Value(value).text), as_read(read_as<T>) {}
+  template <typename T>
+  OptionalValue(const std::optional<T>& value) {
+    if (value) *this = *value;
+  }
+
+  // One spelling of what a T keeps of a document; empty if the document does not fit.
+  template <typename T>
+  static std::string read_as(std::string_view stored) {
+    using Read = std::conditional_t<json_internal::Struct<T> && json_internal::ReadsUnordered<T>, T,
+                                    nlohmann::json>;
+    const Result<Read> value = json_internal::value_of<Read>({}, stored);
+    return value.ok() ? Value(*value).text : "";
+  }
+
+  std::optional<std::string> text;
+  std::string (*as_read)(std::string_view stored) = nullptr;
+};
+
+// A filter or update: a Json object, or text in the language of QUERIES.md. A write refuses null
+// and empty text, which are what a missing part of a request gives.
+template <bool kWrites>
+struct Query {
+  Query() = default;
+  Query(std::initializer_list<Element> elements) {
+    const bool is_wrapped = elements.size() == 1 && elements.begin()->json.is_object();
+    text = is_wrapped ? text_of(elements.begin()->json) : text_of(Element(elements).json);
+  }
+  template <typename T>
+  Query(const T& given) {
+    if constexpr (argument_internal::Textual<const T&> && !requires { given.is_object(); }) {
+      text = Text(given);
+      if (kWrites && text.find_first_not_of(" \t\r\n") == std::string::npos) {
+        throw Error(Status::invalid_argument(
+            "the filter or update of a write is empty text; to match all documents, write {}"));
+      }
+    } else if constexpr (json_internal::Struct<T>) {
+      text = text_of(nlohmann::json(given));
+    } else {
+      text = text_of(given);
+    }
+  }
+  static std::string text_of(const json_internal::Object& object) {
+    Doubt doubt;
+    return undoubted(object.text(kWrites, &doubt), doubt);
+  }
+
+  std::string text = "{}";
+};
+using Filter = Query<false>;
+using WriteFilter = Query<true>;
+using Patch = Query<true>;
+
+// NOLINTEND(google-explicit-constructor)
+
+}  // namespace ashlar::document_internal
