@@ -35,39 +35,54 @@ constexpr bool has_json_form() {
 
 // An element of a list in braces. The list means what it does to Json, which takes no structs
 // there.
-struct Element {
+// Ownership: a nested list refers to the braces, and is used within their expression.
+class Element {
+ public:
   Element() = default;
-  Element(Json&& value) : json(std::move(value)) {}
+  Element(Json&& value) : json_(std::move(value)) {}
   template <typename T>
-  Element(const T& value) {
-    if constexpr (json_internal::Struct<T>) {
-      json = nlohmann::json(value);
-    } else if constexpr (has_json_form<T>()) {
-      json = value;
-    }
-  }
-  Element(std::initializer_list<Element> elements) {
-    const bool is_object = std::ranges::all_of(elements, [](const Element& each) {
-      return each.json.is_array() && each.json.size() == 2 && each.json[0].is_string();
+  Element(const T& value) : json_(convert(value)) {}
+  Element(std::initializer_list<Element> elements) : list_(elements) {}
+
+  bool is_object() const { return json_.is_object(); }
+  // Call it once.
+  Json take() const {
+    if (list_.size() == 0) return std::move(json_);
+    const bool has_members = std::all_of(list_.begin(), list_.end(), [](const Element& each) {
+      return each.list_.size() == 2 && each.list_.begin()->json_.is_string();
     });
-    json = Json(is_object ? Json::value_t::object : Json::value_t::array);
-    if (!is_object) json.get_ref<Json::array_t&>().reserve(elements.size());
-    for (const Element& each : elements) {
-      if (is_object) {
-        json.emplace(each.json[0].get_ref<const std::string&>(), std::move(each.json[1]));
+    Json whole(has_members ? Json::value_t::object : Json::value_t::array);
+    for (const Element& each : list_) {
+      if (has_members) {
+        const Element* const pair = each.list_.begin();
+        whole.emplace(pair[0].json_.get_ref<const std::string&>(), pair[1].take());
       } else {
-        json.push_back(std::move(each.json));
+        whole.push_back(each.take());
       }
+    }
+    return whole;
+  }
+
+ private:
+  template <typename T>
+  static Json convert(const T& value) {
+    if constexpr (json_internal::Struct<T>) {
+      return nlohmann::json(value);
+    } else if constexpr (has_json_form<T>()) {
+      return value;
+    } else {
+      return {};
     }
   }
 
-  mutable Json json;  // a list's elements are const
+  mutable Json json_;  // a list's elements are const
+  std::initializer_list<Element> list_;
 };
 
 // An argument that is stored: a Json, a list in braces, or what converts to Json. {} is an object.
 struct Value {
   Value() = default;
-  Value(std::initializer_list<Element> elements) : Value(Element(elements).json) {}
+  Value(std::initializer_list<Element> elements) : Value(Element(elements).take()) {}
   template <typename T>
   Value(const T& value) {
     if constexpr (has_json_form<T>()) {
@@ -83,7 +98,8 @@ struct Value {
 struct OptionalValue {
   OptionalValue() = delete;  // write std::nullopt for an absent key, or Json::object()
   OptionalValue(std::nullopt_t /*absent*/) {}
-  OptionalValue(std::initializer_list<Element> elements) : OptionalValue(Element(elements).json) {}
+  OptionalValue(std::initializer_list<Element> elements)
+      : OptionalValue(Element(elements).take()) {}
   template <typename T>
   OptionalValue(const T& value) : text(Value(value).text), as_read(read_as<T>) {}
   template <typename T>
@@ -110,8 +126,8 @@ template <bool kWrites>
 struct Query {
   Query() = default;
   Query(std::initializer_list<Element> elements) {
-    const bool is_wrapped = elements.size() == 1 && elements.begin()->json.is_object();
-    text = is_wrapped ? text_of(elements.begin()->json) : text_of(Element(elements).json);
+    const bool is_wrapped = elements.size() == 1 && elements.begin()->is_object();
+    text = text_of(is_wrapped ? elements.begin()->take() : Element(elements).take());
   }
   template <typename T>
   Query(const T& given) {

@@ -92,15 +92,13 @@ class Reads {
 
   template <typename T = Json>
   std::optional<T> get(Text key) const {
-    return decoded<T>(
-        key, if_found(place_.read([&](auto& on, auto... at) { return on.get(key, at...); })));
+    return if_stored<T>(key, place_.read([&](auto& on, auto... at) { return on.get(key, at...); }));
   }
   // The part of a document at a path such as "address.city"; nullopt if there is none.
   template <typename T = Json>
   std::optional<T> get_path(Text key, Text path) const {
-    return decoded<T>(
-        key,
-        if_found(place_.read([&](auto& on, auto... at) { return on.get_path(key, path, at...); })));
+    return if_stored<T>(
+        key, place_.read([&](auto& on, auto... at) { return on.get_path(key, path, at...); }));
   }
   std::optional<CollectionValue> get_collection(Text key) const {
     return if_found(
@@ -123,13 +121,14 @@ class Reads {
         place_.read([&](auto& on, auto... at) { return on.get_many(keys.views(), at...); }));
     std::vector<std::optional<T>> all;
     all.reserve(texts.size());
-    for (const auto& text : texts) all.push_back(decoded<T>(keys.views()[all.size()], text));
+    for (const auto& text : texts)
+      all.push_back(text ? decoded<T>(keys.views()[all.size()], *text) : std::nullopt);
     return all;
   }
   Rows<std::string> keys(Text prefix = {}, const RangeOptions& options = {}) const {
     return {place_.database,
             place_.scan(options, [&](auto& on, auto... how) { return on.keys(prefix, how...); }),
-            [](std::string_view key) { return std::string(key); }};
+            [](const Entry& entry, std::string_view) { return std::string(entry.key); }};
   }
   // The keys that begin with `prefix`, and their documents.
   template <typename T = Json>
@@ -139,7 +138,7 @@ class Reads {
   template <typename T = Json>
   Rows<T> values(Text prefix = {}, const RangeOptions& options = {}) const {
     return {place_.database, entries(prefix, options),
-            [](const Entry& entry) { return decode<T>(entry.key, entry.value); }};
+            [](const Entry& entry, std::string_view) { return decode<T>(entry.key, entry.value); }};
   }
   // The keys in [from, to) and their documents. An empty `to` means no upper bound.
   template <typename T = Json>
@@ -164,9 +163,7 @@ class Reads {
                       const QueryOptions& options = {}) const {
     const auto call = [&](auto& on, const auto& how) { return on.find(prefix, filter.text, how); };
     return {place_.database, place_.query(options, call),
-            [keys_only = options.keys_only](const Entry& entry) {
-              return found_row<T>(entry, keys_only);
-            }};
+            options.keys_only ? key_alone<T> : keyed<T>};
   }
   template <typename T = Json>
   std::optional<Keyed<T>> find_one(Text prefix, const Filter& filter = {},
@@ -174,7 +171,7 @@ class Reads {
     const std::optional<Document> found = if_found(place_.query(
         options, [&](auto& on, const auto& how) { return on.find_one(prefix, filter.text, how); }));
     if (!found) return std::nullopt;
-    return found_row<T>({found->key, found->value}, options.keys_only);
+    return (options.keys_only ? key_alone<T> : keyed<T>)({found->key, found->value}, {});
   }
   uint64_t count_where(Text prefix, const Filter& filter = {},
                        const QueryOptions& options = {}) const {
@@ -197,8 +194,7 @@ class Reads {
     const auto call = [&](auto& on, const auto& how) {
       return on.distinct(prefix, field, filter.text, how);
     };
-    return {place_.database, place_.query(options, call),
-            [name = std::string(field)](std::string_view text) { return decode<T>(name, text); }};
+    return {place_.database, place_.query(options, call), named<T>, field};
   }
   template <typename T = Json>
   Rows<T> group(Text prefix, const Grouping& grouping, const Filter& filter = {},
@@ -206,8 +202,7 @@ class Reads {
     const auto call = [&](auto& on, const auto& how) {
       return on.group(prefix, grouping, filter.text, how);
     };
-    return {place_.database, place_.query(options, call),
-            [](std::string_view text) { return decode<T>("a group", text); }};
+    return {place_.database, place_.query(options, call), named<T>, "a group"};
   }
   Explanation explain(Text prefix, const Filter& filter = {},
                       const QueryOptions& options = {}) const {
@@ -223,23 +218,32 @@ class Reads {
  private:
   template <typename T>
   static T decode(std::string_view key, std::string_view text) {
-    static_assert(!argument_internal::OneOf<T, std::string_view>, "read text as a std::string");
     return or_throw(json_internal::value_of<T>(key, text));
   }
   template <typename T>
-  static std::optional<T> decoded(std::string_view key, const std::optional<std::string>& text) {
-    return text ? std::optional<T>(std::in_place, decode<T>(key, *text)) : std::nullopt;
+  static std::optional<T> decoded(std::string_view key, std::string_view text) {
+    Result<T> value = json_internal::value_of<T>(key, text);
+    or_throw(value.status());
+    return std::optional<T>(std::in_place, std::move(*value));
   }
   template <typename T>
-  static Keyed<T> keyed(const Entry& entry) {
+  static std::optional<T> if_stored(std::string_view key, const Result<std::string>& text) {
+    if (text.ok()) return decoded<T>(key, *text);
+    if (!text.status().is(StatusCode::kNotFound)) throw Error(text.status());
+    return std::nullopt;
+  }
+  template <typename T>
+  static Keyed<T> keyed(const Entry& entry, std::string_view /*name*/) {
     return or_throw(json_internal::keyed<T>(entry.key, entry.value));
   }
   template <typename T>
-  static Keyed<T> found_row(const Entry& entry, bool keys_only) {
-    if constexpr (std::is_default_constructible_v<T>) {
-      if (keys_only) return {std::string(entry.key), T()};
-    }
-    return keyed<T>(entry);
+  static Keyed<T> key_alone(const Entry& entry, std::string_view name) {
+    if constexpr (std::is_default_constructible_v<T>) return {std::string(entry.key), T()};
+    return keyed<T>(entry, name);
+  }
+  template <typename T>
+  static T named(const Entry& entry, std::string_view name) {
+    return decode<T>(name, entry.value);
   }
   EntryRange entries(Text prefix, const RangeOptions& options) const {
     return place_.scan(options, [&](auto& on, auto... how) { return on.prefix(prefix, how...); });

@@ -245,6 +245,7 @@ concept ReadsUnordered = !std::is_same_v<T, Json> && requires(T value) {
 // The message of an error starts with `key`.
 template <typename T>
 Result<T> value_of(std::string_view key, std::string_view text) {
+  static_assert(!std::is_same_v<T, std::string_view>, "a view would dangle: read a std::string");
   using AnyJson = std::conditional_t<ReadsUnordered<T>, nlohmann::json, Json>;
   Result<AnyJson> document = parse<AnyJson>(text);
   const auto named = [&](StatusCode code, std::string_view message) {

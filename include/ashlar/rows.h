@@ -28,18 +28,20 @@ namespace ashlar {
 // Threads:   one at a time.
 template <typename Row>
 class Rows : public std::ranges::view_base {
-  struct State {
-    State() = default;
-    State(const State&) = delete;
-    State& operator=(const State&) = delete;
-    virtual ~State() = default;
-    virtual bool has_row() const = 0;  // throws the error that has ended the range
-    virtual Row convert() const = 0;
-    virtual void next() = 0;
-    virtual std::string resume_token() const = 0;
+  // `name` is for errors, where the entry has no key.
+  using Convert = Row (*)(const Entry& entry, std::string_view name);
 
-    std::shared_ptr<Database> database;  // ends after the range of the derived class
-    std::optional<Row> row;              // once it has been converted
+  struct Source : range_internal::Handle {
+    explicit Source(const Handle& range) : Handle(range) {}
+    using Handle::cursor;
+  };
+  struct State {
+    std::shared_ptr<Database> database;
+    Source source;
+    Convert convert;
+    std::string name;
+    bool has_tokens;
+    std::optional<Row> row{};  // once it has been converted
   };
 
  public:
@@ -55,13 +57,14 @@ class Rows : public std::ranges::view_base {
     explicit Iterator(std::shared_ptr<State> state) : state_(std::move(state)) {}
     Row& operator*() const {
       if (is_end()) throw Error(Status::invalid_argument("the range has no further row"));
-      return state_->row ? *state_->row : state_->row.emplace(state_->convert());
+      if (state_->row) return *state_->row;
+      return state_->row.emplace(state_->convert(state_->source.cursor()->entry(), state_->name));
     }
     Row* operator->() const { return &**this; }
     Iterator& operator++() {
       if (is_end()) return *this;
       state_->row.reset();
-      state_->next();
+      state_->source.cursor()->next();
       return *this;
     }
     void operator++(int) { ++*this; }
@@ -70,35 +73,25 @@ class Rows : public std::ranges::view_base {
     }
 
    private:
-    bool is_end() const { return state_ == nullptr || !state_->has_row(); }
+    // Throws the error that has ended the range.
+    bool is_end() const {
+      if (state_ == nullptr) return true;
+      if (state_->source.cursor()->valid()) return false;
+      or_throw(state_->source.status());
+      return true;
+    }
 
     std::shared_ptr<State> state_;
   };
 
   Rows() = default;
-  // `range` is from `database`, and `convert` makes a Row of each of its elements.
-  template <typename Range, typename Convert>
-  Rows(std::shared_ptr<Database> database, const Range& range, Convert convert) {
-    struct Source final : State {
-      Source(const Range& given, Convert function) : elements(given), make_row(function) {}
-      bool has_row() const override {
-        if (elements.begin() != elements.end()) return true;
-        or_throw(elements.status());
-        return false;
-      }
-      Row convert() const override { return make_row(*elements.begin()); }
-      void next() override { ++elements.begin(); }
-      std::string resume_token() const override {
-        if constexpr (std::is_same_v<Range, DocumentRange>) return elements.resume_token();
-        throw Error(Status::invalid_argument("only the rows of find() have a resume token"));
-      }
-
-      const Range elements;
-      const Convert make_row;
-    };
+  // `range` is from `database`.
+  template <typename Range>
+  Rows(std::shared_ptr<Database> database, const Range& range, Convert convert,
+       std::string_view name = {}) {
     or_throw(range.status());
-    state_ = std::make_shared<Source>(range, convert);
-    state_->database = std::move(database);
+    state_.reset(new State{std::move(database), Source(range), convert, std::string(name),
+                           std::is_same_v<Range, DocumentRange>});
   }
 
   Iterator begin() const { return Iterator(state_); }
@@ -113,8 +106,9 @@ class Rows : public std::ranges::view_base {
   // For QueryOptions::after: the place after the row that the loop is at, or after its last row.
   // Ask for a page with QueryOptions::limit, because std::views::take advances one row too far.
   std::string resume_token() const {
-    if (state_ == nullptr) throw Error(Status::invalid_argument("the range was moved from"));
-    return state_->resume_token();
+    if (state_ == nullptr || !state_->has_tokens)
+      throw Error(Status::invalid_argument("only the rows of find() have a resume token"));
+    return static_cast<const DocumentCursor*>(state_->source.cursor())->resume_token();
   }
 
  private:
