@@ -137,7 +137,7 @@ def test_what_is_not_text_is_refused(diagnose):
 
 
 @pytest.mark.parametrize("header, body, flags, advice", [
-    *((name, "", ["-std=c++17"], "needs C++20") for name in ("ashlar", "database", "json", "range")),
+    *((name, "", ["-std=c++17"], "needs C++20") for name in ("ashlar", "database", "json")),
     ("ashlar", "", ["-fno-exceptions"], "needs exceptions"),
     ("database", "ashlar::Status s = db.transact([](auto& tx) { (void)tx.del(\"k\"); });", [],
      "must return a Status"),

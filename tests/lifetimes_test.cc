@@ -63,7 +63,8 @@ TEST_P(Lifetimes, EachObjectKeepsTheDatabaseOpen) {
     }
     db = reach().value();
   };
-  const auto has_all = [](const auto range) {
+  const auto has_all = [](auto&& given_range) {
+    const auto range = std::forward<decltype(given_range)>(given_range);  // ends on this thread
     EXPECT_EQ(std::ranges::distance(range), kCats);
     EXPECT_TRUE(range.status().ok()) << range.status();
   };

@@ -141,8 +141,10 @@ class Feed {
 
     explicit Iterator(Feed* feed) : feed_(feed) {}
     const ChangeSet& operator*() const {
-      return feed_->peek(kForever).value();
-    }  // NOLINT(bugprone-unchecked-*)
+      const std::optional<ChangeSet>& commit = feed_->peek(kForever);
+      if (!commit) throw Error(Status::aborted("the change feed was interrupted"));
+      return *commit;
+    }
     const ChangeSet* operator->() const { return &**this; }
     // It does not wait for the next commit, so that std::views::take can end.
     Iterator& operator++() {

@@ -68,7 +68,7 @@ void Handle::release() noexcept {
   UsageSink& sink = sink_in(sharing.database);
   if (sharing.outcome != nullptr) {
     best_effort([&] { sharing.outcome->failure = cursor->status(); });
-    if (!sharing.is_error_read) sharing.outcome->unread = sink.shared_from_this();
+    if (!sharing.is_error_read) sharing.outcome->unread = sink.weak_from_this().lock();
   } else if (!sharing.is_error_read) {
     report_unread(sink, cursor->status());
   }

@@ -33,9 +33,11 @@ Ref make_key_part(const KeyPart& part) {
 }
 
 Ref join_parts(PyObject* /*module*/, PyObject* list) {
+  const Py_ssize_t size = PyList_Size(list);
+  if (size < 0) throw PythonError();
   std::vector<KeyPart> parts;
-  for (Py_ssize_t at = 0; at < PyList_Size(list); ++at)
-    parts.push_back(to_key_part(PyList_GetItem(list, at)));
+  parts.reserve(static_cast<std::size_t>(size));
+  for (Py_ssize_t at = 0; at < size; ++at) parts.push_back(to_key_part(PyList_GetItem(list, at)));
   return make_str(join_key(parts));
 }
 

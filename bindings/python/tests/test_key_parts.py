@@ -55,9 +55,11 @@ def test_other_parts_are_refused():
 
 @pytest.mark.skipif(not ADDON.exists(), reason="needs the Node addon")
 def test_node_makes_the_same_keys():
-    keys = [FIXED_KEY, make_key("@é\0😀", "", 2**53 - 1, 2**53, -2**63, datetime.max.replace(tzinfo=UTC))]
+    last = datetime.max.replace(tzinfo=UTC)
+    keys = [FIXED_KEY, make_key("@é\0😀", "", 2**53 - 1, 2**53, -2**63, last)]
     script = f"""
-        const assert = require("node:assert"), {{ makeKey, splitKey }} = require({json.dumps(str(ROOT))});
+        const assert = require("node:assert");
+        const {{ makeKey, splitKey }} = require({json.dumps(str(ROOT))});
         const keys = {json.dumps(keys)};
         assert.deepStrictEqual(splitKey(keys[0]), ["a:b", -300, new Date(0), 2n ** 64n - 1n]);
         for (const part of [1.5, NaN, 2 ** 53, 2n ** 64n, true, undefined, ["a"], "\\ud800",
