@@ -8,8 +8,8 @@ constexpr double kLeastDeletedValueBytes = 1 << 20;
 
 // If expiries are spread evenly.
 double expired_entries(const TableSummary& table, uint64_t now_ms) {
-  if (table.expiring_count == 0 || now_ms <= table.earliest_expiry_ms) return 0;
   if (now_ms >= table.latest_expiry_ms) return static_cast<double>(table.expiring_count);
+  if (table.expiring_count == 0 || now_ms <= table.earliest_expiry_ms) return 0;
   const double passed = static_cast<double>(now_ms - table.earliest_expiry_ms);
   const double all = static_cast<double>(table.latest_expiry_ms - table.earliest_expiry_ms);
   return static_cast<double>(table.expiring_count) * passed / all;
