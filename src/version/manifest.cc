@@ -95,24 +95,33 @@ Result<std::unique_ptr<ManifestWriter>> ManifestWriter::create(Env& env, const s
                                                                const VersionEdit& state) {
   const std::string path = join_path(folder, file_name(FileType::kManifest, number));
   ASHLAR_TRY_ASSIGN(auto file, env.open_file(path, {.mode = OpenMode::kCreate}));
-  std::unique_ptr<ManifestWriter> writer(new ManifestWriter(std::move(file), number));
+  std::unique_ptr<ManifestWriter> writer(new ManifestWriter(env, path, number));
   const std::string header = header_for(number);
-  ASHLAR_TRY(writer->file_->write(0, header));
+  ASHLAR_TRY(file->write(0, header));
   writer->offset_ = header.size();
-  ASHLAR_TRY(writer->append(state));
+  ASHLAR_TRY(writer->append_to(*file, state));
   return writer;
 }
 
 Status ManifestWriter::append(const VersionEdit& edit) {
+  const auto file = env_.open_file(path_, {.mode = OpenMode::kReadWrite});
+  if (file.status().is(StatusCode::kBusy)) return file.status();
+  is_intact_ = false;
+  if (!file.status().is(StatusCode::kNotFound)) ASHLAR_TRY(file.status());
+  ASHLAR_TRY_ASSIGN(const uint64_t size, file.ok() ? (*file)->size() : Result<uint64_t>(0));
+  return size == offset_ ? append_to(**file, edit) : removed_while_open(path_);
+}
+
+Status ManifestWriter::append_to(File& file, const VersionEdit& edit) {
   const std::string record = frame(number_, offset_, edit);
   is_intact_ = false;
-  Status written = file_->write(offset_, record);
+  Status written = file.write(offset_, record);
   // There would be no space for a new manifest, without which the edit's files cannot be removed.
   if (written.is(StatusCode::kNoSpace)) {
-    is_intact_ = file_->truncate(offset_).ok() && file_->sync().ok();
+    is_intact_ = file.truncate(offset_).ok() && file.sync().ok();
   }
   if (!written.ok()) return written;
-  if (!ASHLAR_MUTANT("manifest-not-synced")) ASHLAR_TRY(file_->sync());
+  if (!ASHLAR_MUTANT("manifest-not-synced")) ASHLAR_TRY(file.sync());
   offset_ += record.size();
   is_intact_ = true;
   return {};

@@ -25,6 +25,8 @@ namespace ashlar {
 
 inline constexpr uint32_t kManifestMagic = 0xDB01ED17;
 
+// Edits are rare, so the file is open only during one.
+//
 // Threads: one at a time.
 class ManifestWriter {
  public:
@@ -39,10 +41,13 @@ class ManifestWriter {
   uint64_t bytes() const { return offset_; }
 
  private:
-  ManifestWriter(std::unique_ptr<File> file, uint64_t number)
-      : file_(std::move(file)), number_(number) {}
+  ManifestWriter(Env& env, std::string path, uint64_t number)
+      : env_(env), path_(std::move(path)), number_(number) {}
 
-  std::unique_ptr<File> file_;
+  Status append_to(File& file, const VersionEdit& edit);
+
+  Env& env_;
+  const std::string path_;
   const uint64_t number_;
   uint64_t offset_ = 0;
   bool is_intact_ = true;
