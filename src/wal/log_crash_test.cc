@@ -29,7 +29,8 @@ class Survivor {
                  .short_segment_bytes = 8 << 10,
                  .ring_bytes = 32 << 10,
                  .small_ring_bytes = 16 << 10,
-                 .prewrite = prewrite},
+                 .prewrite = prewrite,
+                 .small_bytes = is_small() ? 16U << 10 : 0},
         sim_(std::make_unique<SimEnv>(seed)) {}
 
   void run(int incarnations) {
@@ -51,6 +52,8 @@ class Survivor {
   }
 
  private:
+  bool is_small() const { return seed_ % 3 == 0; }
+
   void promise() {
     now_.operations = sim_->operation_count();
     promises_.push_back(now_);
@@ -161,7 +164,8 @@ class Survivor {
   }
 
   bool rest() {
-    log_->rest();
+    log_->rest(is_small() ? 16 << 10 : 0);
+    if (is_small()) log_->close_files();
     const bool lives = log_->failure().ok();
     EXPECT_TRUE(lives || fault_injected_);
     return lives;
@@ -282,6 +286,20 @@ TEST(LogCrash, WhatWasPromisedIsThereAfterEveryCrash) {
   for (uint64_t seed = 1; seed <= 200 && !testing::Test::HasFailure(); ++seed) {
     Survivor(seed, seed % 2 == 0).run(8);
   }
+}
+
+// Memory can run out between making a segment and noting it, or between forgetting and removing it.
+TEST(LogCrash, ClosingAtTheEndOfASegmentKeepsTheRingForAStrayNextOne) {
+  SimEnv sim(1);
+  ASSERT_TRUE(sim.create_folder(kCrashFolder).ok());
+  TestLog log(&sim, kCrashFolder, {.segment_bytes = kLogBlockBytes, .ring_bytes = 16 << 10});
+  ASSERT_TRUE(log.create().ok() && log.append(100).ok() && log.sync().ok());
+  SegmentInfo stray = log.writer().segments().back();
+  stray.number += 10;
+  stray.start = stray.end();
+  ASSERT_TRUE(create_segment(sim, kCrashFolder, stray, false).ok());
+  ASSERT_TRUE(log.close().ok());
+  EXPECT_TRUE(sim.is_name_taken(join_path(kCrashFolder, kLogRingName)));
 }
 
 TEST(LogCrash, WhatWasPromisedIsThereWithoutAMapping) {  // [LOG-15]

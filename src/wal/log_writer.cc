@@ -92,7 +92,7 @@ class LogWriter::Exclusive {
   void set(bool on) {
     const std::lock_guard lock(log_.append_mutex_);
     log_.exclusive_ = on;
-    log_.bypassed_ = on || !log_.ring_->is_mapped();
+    log_.bypassed_ = on || log_.files_are_closed_ || !log_.ring_->is_mapped();
   }
   LogWriter& log_;
 };
@@ -144,6 +144,9 @@ Result<std::unique_ptr<LogWriter>> LogWriter::create(Env& env, std::string folde
 Status LogWriter::open(const LogStart& start, const std::vector<SegmentInfo>& existing) {
   choose_generation(existing);
   const LogOptions wanted = options_;
+  small_bytes_ = options_.small_bytes;
+  options_.ring_bytes = small_or(options_.ring_bytes);
+  note_ring_bytes(options_.ring_bytes);
   Status opened;
   do {
     opened = end_last_generation(start, existing);
@@ -256,6 +259,14 @@ Status LogWriter::replace_ring(std::size_t bytes) {
   return {};
 }
 
+// A frame that does not fit, or a busy writer, would pass through a small ring in many small
+// writes.
+Status LogWriter::outgrow_small_ring(uint64_t frame_bytes) {
+  const bool will_do = is_small() && frame_bytes + 2 * kLogBlockBytes <= ring_bytes();
+  if (ring_bytes() > small_bytes_ || will_do || in_reserve()) return {};
+  return replace_ring(options_.ring_bytes);
+}
+
 void LogWriter::choose_generation(const std::vector<SegmentInfo>& existing) {
   const CacheIdentity identity = env_.cache_identity(folder_);
   do {
@@ -279,9 +290,9 @@ Status LogWriter::start_at(const LogStart& start, const std::vector<SegmentInfo>
   bypassed_ = !in_place_;
   // Where all of it is written first, a short one will do for whoever sets a few keys. Who does not
   // wait for the disk would be at its end before the next one is there.
-  const std::size_t capacity = options_.prewrite
-                                   ? std::min(options_.segment_bytes, options_.short_segment_bytes)
-                                   : options_.segment_bytes;
+  const std::size_t capacity =
+      small_or(options_.prewrite ? std::min(options_.segment_bytes, options_.short_segment_bytes)
+                                 : options_.segment_bytes);
   const SegmentInfo info{new_file_number_(), generation_, position, capacity, start.next_sequence};
   ASHLAR_TRY_ASSIGN(std::unique_ptr<File> file,
                     create_segment(env_, folder_, info, options_.prewrite && in_place_));
@@ -326,7 +337,9 @@ Status LogWriter::close() {
   } else {
     // There is no room to say that the log ends. If a segment that was made ahead were found
     // without the ring, commits might be missing from it.
-    if (!unremoved_.empty()) return {};
+    ASHLAR_TRY_ASSIGN(const SegmentListing listing, list_segments(env_, folder_));
+    const auto is_ahead = [this](const SegmentInfo& info) { return info.start >= end(); };
+    if (!unremoved_.empty() || std::ranges::any_of(listing.segments, is_ahead)) return {};
     ASHLAR_TRY(env_.sync_folder(folder_));
   }
   ring_.reset();
@@ -384,6 +397,8 @@ Status LogWriter::append(SequenceNumber sequence, std::string_view operations, u
                                                       uint64_t* end, bool may_use_reserve) {
   // Accepts no further commit while earlier ones cannot be written [LOG-15].
   if (lacks_space_.load(std::memory_order_relaxed)) ASHLAR_TRY(write_out(Reach::kStableStorage));
+  // A deletion may be here because the disk is full.
+  if (!may_use_reserve) ASHLAR_TRY(outgrow_small_ring(kFrameHeaderBytes + operations.size()));
   std::optional<Notice> notice;
   const auto note_appended = [&] {
     *end = tail_.load(std::memory_order_relaxed);
@@ -391,7 +406,7 @@ Status LogWriter::append(SequenceNumber sequence, std::string_view operations, u
   };
   const auto append_now = [&]() -> Status {
     const std::lock_guard lock(append_mutex_);
-    if (exclusive_) return {};
+    if (exclusive_ || files_are_closed_) return {};
     ASHLAR_TRY_ASSIGN(const bool appended,
                       try_append_and_store(sequence, operations, digest, may_use_reserve));
     if (appended) note_appended();
@@ -405,6 +420,7 @@ Status LogWriter::append(SequenceNumber sequence, std::string_view operations, u
   }
   if (!notice) {
     const IoTurn turn(*this);
+    ASHLAR_TRY(reopen_files());
     ASHLAR_TRY(or_fail_for_memory(
         [&] { return append_slowly(sequence, operations, digest, may_use_reserve); }));
     const std::lock_guard lock(append_mutex_);
@@ -424,7 +440,9 @@ Status LogWriter::append(SequenceNumber sequence, std::string_view operations, u
 bool LogWriter::may_wait(uint64_t commit_bytes) {
   if (ring_is_nearly_full() || segment_is_late() || lacks_space_.load()) return true;
   const std::lock_guard lock(append_mutex_);
-  return exclusive_ || !frame_fits(end(), kFrameHeaderBytes + commit_bytes, segment_end_);
+  const uint64_t bytes = kFrameHeaderBytes + commit_bytes;
+  return exclusive_ || files_are_closed_ || !frame_fits(end(), bytes, segment_end_) ||
+         !ring_has_room(end() + bytes);
 }
 
 void LogWriter::pause(uint64_t commit_bytes) {
@@ -535,8 +553,8 @@ bool LogWriter::try_leave_segment(uint64_t frame_bytes, bool may_use_reserve) {
 std::optional<uint64_t> LogWriter::begin_segment_for(std::size_t operation_bytes) {
   const uint64_t bytes = kFrameHeaderBytes + operation_bytes;
   const std::lock_guard lock(append_mutex_);
-  const bool has_left = !exclusive_ && !in_reserve_ && !frame_fits(end(), bytes, segment_end_) &&
-                        try_leave_segment(bytes, false);
+  const bool has_left = !exclusive_ && !files_are_closed_ && !in_reserve_ &&
+                        !frame_fits(end(), bytes, segment_end_) && try_leave_segment(bytes, false);
   return has_left ? std::optional(segment_start_) : std::nullopt;
 }
 
@@ -721,10 +739,28 @@ Status LogWriter::enter_short_segment() {
   ASHLAR_TRY(or_fail_for_memory([&] { return make_durable(); }));
   try {
     if (!prepare_short_segment().ok()) return {};  // nothing is lost by staying
+    if (!reopen_files().ok()) return failure();
   } catch (const std::bad_alloc&) {
     return {};
   }
   return or_fail_for_memory([&] { return skip_rest_of_segment(); });
+}
+
+void LogWriter::close_files() {
+  const IoTurn turn(*this);
+  const Exclusive exclusive(*this);
+  // A failure is met by whoever writes next [LOG-7].
+  if (durable() < end() || !failure().ok() || !check_open_segments().ok()) return;
+  const std::lock_guard segments_lock(segments_mutex_);
+  for (const auto& segment : segments_) {
+    if (segment->file == nullptr) continue;
+    const Result<uint32_t> checksum = checksum_last_block(*segment->file, segment->info);
+    if (!checksum.ok()) continue;
+    segment->closed_checksum = *checksum;
+    segment->file.reset();
+    const std::lock_guard lock(append_mutex_);
+    files_are_closed_ = true;
+  }
 }
 
 // As leave_segment_for(), but the padding's zeros are not written: of a frame of padding its header

@@ -1,8 +1,9 @@
 // The writing end of the log: commits go to a ring mapped into memory, and from there to segments,
 // where the disk has them for good after a synced write, or with the next sync of the segment.
 //
-// log_writer.cc appends and writes out; log_writer_segments.cc sees to the segments' files, and
-// log_writer_reserves.cc to the space that is set aside for a full disk.
+// log_writer.cc appends and writes out; log_writer_segments.cc sees to the segments' files,
+// log_writer_reserves.cc to the space that is set aside for a full disk, and log_writer_names.cc
+// to files that are closed or lost.
 #pragma once
 
 #include <algorithm>
@@ -42,6 +43,7 @@ struct LogOptions {
   std::size_t ballast_bytes = 0;  // of the file for lend_ballast(), at least
   // Released segments are kept for another use, as long as so many of segment_bytes in all.
   std::size_t spare_segments = 2;
+  std::size_t small_bytes = 0;  // with which the log begins; see LogWriter::rest()
 };
 
 // Where a new generation of the log begins.
@@ -56,6 +58,13 @@ struct LogStatistics {
   uint64_t bytes_written = 0;  // to segments, padding included, since the log was created
   uint64_t syncs = 0;          // rounds of synced writing
   uint64_t pauses = 0;         // of writers, before ring or segment were full
+};
+
+// The disk space of the segments that a replay from some position reads.
+struct LogSpace {
+  uint64_t passed_bytes = 0;    // before the position
+  uint64_t replayed_bytes = 0;  // from there to the end of the log
+  uint64_t unused_bytes = 0;    // after the end of the log
 };
 
 // The log of one open database.
@@ -86,6 +95,8 @@ struct LogStatistics {
 //            [LOG-15] A ring that is not mapped has each commit written to its file before end()
 //            moves. Its file system may be copy-on-write, so segments are neither zero-filled nor
 //            reused, and a segment write that finds the disk full is retried despite [LOG-7].
+//            [LOG-17] Segments that may still be written are closed only while all of the log is
+//            durable. They are reopened before end() moves, and must not have changed.
 class LogWriter {
  public:
   // Creates the ring, if it is missing or of another size, and the first segment, with a new
@@ -214,7 +225,18 @@ class LogWriter {
   bool drop_spares();
   // For times when nobody writes: drops the spares, and the segment that was made ahead if it is a
   // long one, and goes on with a small ring. make_files() makes both again, when somebody writes.
-  void rest();
+  //
+  // `small_bytes`, a power of two of at least 16 KiB, makes the log small until 64 KiB more are
+  // appended: its ring and segments have that size, its reserve twice that, and
+  // LogOptions::ballast_bytes does not apply.
+  void rest(std::size_t small_bytes = 0);
+  bool is_small() const {
+    return small_bytes_.load(std::memory_order_relaxed) != 0 &&
+           end() < rested_at_.load(std::memory_order_relaxed) + kSmallLogTrafficBytes;
+  }
+  // [LOG-17] Gives up the segments' descriptors until the next append(), if that is possible.
+  void close_files();
+  LogSpace space_from(uint64_t position) const;
   // Goes on in a segment of LogOptions::short_segment_bytes, so that release() gives back what the
   // current one has left. Waits for the disk, as whoever appends meanwhile may have to: for a
   // database in which nobody writes. Stays where it is if the current segment is no longer than
@@ -248,10 +270,13 @@ class LogWriter {
   LogStatistics statistics() const;
 
  private:
+  static constexpr uint64_t kSmallLogTrafficBytes = 64 << 10;
+
   struct Segment {
     SegmentInfo info;
     std::unique_ptr<File> file;  // may be null once nothing is written to it any more
     uint64_t file_bytes = 0;
+    std::optional<uint32_t> closed_checksum{};  // of its last written block, after close_files()
   };
   // A file that only holds space.
   struct Blank {
@@ -280,6 +305,7 @@ class LogWriter {
   Status remove_if_there(const std::string& path);
   Result<std::unique_ptr<MappedFile>> make_ring(const std::string& path, std::size_t bytes);
   Status replace_ring(std::size_t bytes);
+  Status outgrow_small_ring(uint64_t frame_bytes);
   void note_ring_bytes(std::size_t bytes);
   std::size_t ring_bytes() const { return ring_bytes_.load(std::memory_order_relaxed); }
   void choose_generation(const std::vector<SegmentInfo>& existing);
@@ -319,6 +345,7 @@ class LogWriter {
   void forget_callers(uint64_t position);
   Status make_durable();
   Status check_open_segments_if_due();
+  Status reopen_files();
   template <typename Enough>
   Status empty_ring_until(Enough&& enough);
   void note_written(uint64_t border);
@@ -348,6 +375,7 @@ class LogWriter {
   Status prepare_next_segment(uint64_t frame_bytes, IfTooSmall if_too_small);
   Status prepare_from_reserve(uint64_t frame_bytes);
   void keep_reserve();
+  void shrink_reserve();
   Status keep_ballast();
   bool lacks_ballast() const;
   Status resize_ballast(uint64_t bytes);
@@ -358,6 +386,8 @@ class LogWriter {
   Result<std::unique_ptr<File>> make_segment_file(const SegmentInfo& info);
   const Segment* segment_at(uint64_t position) const;
   void close_full_segments();
+  Result<uint32_t> checksum_last_block(const File& file, const SegmentInfo& info) const;
+  Result<std::unique_ptr<File>> reopen(const Segment& segment) const;
   void remove_segment(uint64_t number);
   bool keep_as_spare(const SegmentInfo& info);
   std::vector<SegmentInfo> take_released(uint64_t position);
@@ -375,7 +405,16 @@ class LogWriter {
     return options_.prewrite && in_place_ && synced_writes_.want_zeros();
   }
   uint64_t next_segment_bytes() const;
-  uint64_t reserve_bytes() const { return std::min<uint64_t>(segment_bytes_, kLogReserveBytes); }
+  // At most rest()'s `small_bytes` while the log is small.
+  uint64_t small_or(uint64_t usual) const {
+    const uint64_t small = small_bytes_.load(std::memory_order_relaxed);
+    return small != 0 && is_small() ? std::min(small, usual) : usual;
+  }
+  uint64_t short_segment_bytes() const { return small_or(options_.short_segment_bytes); }
+  uint64_t reserve_bytes() const {
+    return std::min<uint64_t>(segment_bytes_, 2 * small_or(kLogReserveBytes / 2));
+  }
+  uint64_t minimum_ballast_bytes() const { return is_small() ? 0 : options_.ballast_bytes; }
 
   Status fail(Status reason);
   template <typename Write>
@@ -400,16 +439,18 @@ class LogWriter {
   SequenceNumber last_sequence_ = 0;
   uint64_t last_operations_ = 0;
   LogPauses pauses_;
-  uint64_t segment_start_ = 0;     // of the segment that tail_ is in
-  uint64_t segment_end_ = 0;       // the same
-  uint64_t next_segment_end_ = 0;  // of the one prepared behind it; 0: none is
-  uint64_t rested_at_ = 0;         // where tail_ was at the last rest()
+  uint64_t segment_start_ = 0;            // of the segment that tail_ is in
+  uint64_t segment_end_ = 0;              // the same
+  uint64_t next_segment_end_ = 0;         // of the one prepared behind it; 0: none is
+  std::atomic<uint64_t> rested_at_{0};    // where tail_ was at the last rest()
+  std::atomic<uint64_t> small_bytes_{0};  // of the last rest()
+  bool files_are_closed_ = false;         // [LOG-17]; changes only by the holder of the IoTurn
   bool next_is_reserve_ = false;
   bool in_reserve_ = false;  // tail_ is in what was the reserve, and nothing is prepared behind it
   uint64_t sealed_ = 0;      // everything before it is being written or is durable
   std::vector<uint64_t> borders_;  // where a piece of what waits may end [LOG-11]
   bool exclusive_ = false;         // one append_slowly() keeps all others out
-  bool bypassed_ = false;          // append()'s fast path is: exclusive_, or the ring is not mapped
+  bool bypassed_ = false;          // append()'s fast path is; see Exclusive
   uint64_t stored_ = 0;            // the ring's file, or the segments, hold everything before it
   bool first_noted_ = false;       // somebody was told, and will make all durable
   bool urgent_noted_ = false;

@@ -27,7 +27,7 @@ uint64_t LogWriter::room_bytes() const {
 
 // Under segments_mutex_.
 bool LogWriter::lacks_ballast() const {
-  return ballast_.bytes < std::max<uint64_t>(wanted_ballast_bytes_, options_.ballast_bytes);
+  return ballast_.bytes < std::max<uint64_t>(wanted_ballast_bytes_, minimum_ballast_bytes());
 }
 
 // Makes the reserve the next segment, within an Exclusive. kNoSpace if there is none, or it is too
@@ -63,7 +63,14 @@ Status LogWriter::prepare_from_reserve(uint64_t frame_bytes) {
 void LogWriter::keep_reserve() {
   const std::lock_guard prepare_lock(prepare_mutex_);
   if (!keep_ballast().ok() || in_reserve()) return;  // segments come before the reserve
-  if (reserve_.number == 0) static_cast<void>(resize_blank(&reserve_, reserve_bytes()));
+  if (reserve_.bytes < reserve_bytes()) static_cast<void>(resize_blank(&reserve_, reserve_bytes()));
+}
+
+// Gives the ballast and the reserve the sizes of a log that has become small.
+void LogWriter::shrink_reserve() {
+  keep_reserve();
+  const std::lock_guard prepare_lock(prepare_mutex_);
+  if (reserve_.bytes > reserve_bytes()) static_cast<void>(resize_blank(&reserve_, reserve_bytes()));
 }
 
 Status LogWriter::renew_reserve(uint64_t commit_bytes, uint64_t kept_ballast_bytes) {
@@ -81,7 +88,7 @@ Status LogWriter::renew_reserve(uint64_t commit_bytes, uint64_t kept_ballast_byt
 // Under prepare_mutex_. After an error nothing else may take space.
 Status LogWriter::keep_ballast() {
   const uint64_t wanted = std::max<uint64_t>(ballast_policy_ ? ballast_policy_(room_bytes()) : 0,
-                                             options_.ballast_bytes);
+                                             minimum_ballast_bytes());
   wanted_ballast_bytes_ = wanted;
   return wanted == 0 ? resize_blank(&ballast_, 0) : resize_ballast(wanted);
 }

@@ -41,7 +41,8 @@ const LogWriter::Segment* LogWriter::segment_at(uint64_t position) const {
   const std::lock_guard lock(segments_mutex_);
   for (auto segment = segments_.rbegin(); segment != segments_.rend(); ++segment) {
     if (position >= (*segment)->info.start) {
-      ASHLAR_CHECK(position < (*segment)->info.end() && (*segment)->file != nullptr);
+      ASHLAR_CHECK(position < (*segment)->info.end() &&
+                   ((*segment)->file != nullptr || (*segment)->closed_checksum));
       // Stays: release() takes none whose end is not durable.
       return segment->get();
     }
@@ -55,15 +56,19 @@ bool LogWriter::lacks_next_segment() const {
   if (next_segment_end_ != 0) return false;
   const uint64_t left = segment_end_ - tail_.load(std::memory_order_relaxed);
   const uint64_t bytes = std::min(segment_end_ - segment_start_, full_segment_bytes());
-  return in_reserve_ || left <= bytes / 8 * 7;
+  return in_reserve_ || (left <= bytes / 8 * 7 && (!is_small() || left <= bytes / 4));
 }
 
 // Of what is written with zeros first no more than twice what commits took lately: for a few of
 // them now and then it would be a thousand times as much. Under append_mutex_.
 uint64_t LogWriter::next_segment_bytes() const {
+  const uint64_t lately = tail_.load(std::memory_order_relaxed) - rested_at_;
+  if (is_small()) {
+    return std::min(std::max(std::bit_floor(4 * lately), short_segment_bytes()),
+                    segment_bytes_.load());
+  }
   if (!writes_zeros()) return full_segment_bytes();
   const uint64_t full = std::min(full_segment_bytes(), synced_writes_.segment_bytes());
-  const uint64_t lately = tail_.load(std::memory_order_relaxed) - rested_at_;
   return std::clamp(std::bit_floor(2 * lately),
                     std::min<uint64_t>(full, options_.short_segment_bytes), full);
 }
@@ -71,7 +76,7 @@ uint64_t LogWriter::next_segment_bytes() const {
 // Early, too: a writer fills the small one within milliseconds. Under append_mutex_.
 bool LogWriter::ring_is_outgrown() const {
   const uint64_t lately = tail_.load(std::memory_order_relaxed) - rested_at_;
-  return ring_bytes() < options_.ring_bytes && lately >= ring_bytes() / 8;
+  return ring_bytes() < options_.ring_bytes && lately >= ring_bytes() / 8 && !is_small();
 }
 
 bool LogWriter::wants_next_segment() {
@@ -87,7 +92,7 @@ bool LogWriter::wants_larger_ring() {
 bool LogWriter::wants_files() {
   if (wants_next_segment() || wants_larger_ring()) return true;
   const std::lock_guard lock(segments_mutex_);
-  return reserve_.number == 0 || lacks_ballast();
+  return reserve_.bytes < reserve_bytes() || lacks_ballast();
 }
 
 // The thread that is woken for them may be waiting for this one's processor, for longer than it
@@ -99,6 +104,9 @@ void LogWriter::ask_for_files() {
   listener_(Need::kFiles);
   const auto end_is_near = [this] {
     const std::lock_guard lock(append_mutex_);
+    // No wait is long enough for the segments of a small log.
+    if (small_bytes_ != 0 && segment_end_ - segment_start_ < options_.short_segment_bytes)
+      return false;
     return next_segment_end_ == 0 && segment_end_ - end() <= options_.short_segment_bytes;
   };
   for (int i = 0; i < kMostSteps && files_are_asked_for_ && end_is_near(); ++i) env_.sleep(kStep);
@@ -207,17 +215,20 @@ bool LogWriter::drop_spares() {
   return !dropped.empty();
 }
 
-void LogWriter::rest() {
+void LogWriter::rest(std::size_t small_bytes) {
   drop_spares();
   bool is_long = false;
   {
     const std::lock_guard lock(append_mutex_);
     rested_at_ = tail_.load(std::memory_order_relaxed);
-    is_long = next_segment_end_ > segment_end_ + options_.short_segment_bytes;
+    small_bytes_ = small_bytes;
+    is_long = next_segment_end_ > segment_end_ + short_segment_bytes();
   }
   if (is_long) drop_next_segment();
   // A failure is met by whoever writes next [LOG-7].
-  if (ring_bytes() > options_.small_ring_bytes) (void)replace_ring(options_.small_ring_bytes);
+  const std::size_t small_ring_bytes = small_or(options_.small_ring_bytes);
+  if (ring_bytes() > small_ring_bytes) (void)replace_ring(small_ring_bytes);
+  if (small_bytes != 0) shrink_reserve();
   const std::lock_guard lock(append_mutex_);
   files_noted_ = false;
 }
@@ -241,12 +252,12 @@ void LogWriter::drop_next_segment() {
 // The next one, within an Exclusive. kNoSpace if it is not there then, as there was no need or no
 // room for it.
 Status LogWriter::prepare_short_segment() {
-  SegmentInfo info{0, generation_, 0, options_.short_segment_bytes, 0};
+  SegmentInfo info{0, generation_, 0, short_segment_bytes(), 0};
   const std::lock_guard prepare_lock(prepare_mutex_);
   {
     const std::lock_guard lock(append_mutex_);
-    const bool is_short = segment_end_ - segment_start_ <= options_.short_segment_bytes;
-    const bool next_is_short = next_segment_end_ <= segment_end_ + options_.short_segment_bytes;
+    const bool is_short = segment_end_ - segment_start_ <= info.capacity;
+    const bool next_is_short = next_segment_end_ <= segment_end_ + info.capacity;
     if (is_short || in_reserve_ || next_is_reserve_ || !next_is_short) {
       return Status::no_space("the log needs no short segment");
     }
@@ -377,6 +388,23 @@ std::vector<SegmentInfo> LogWriter::segments() const {
   all.reserve(segments_.size());
   for (const auto& segment : segments_) all.push_back(segment->info);
   return all;
+}
+
+LogSpace LogWriter::space_from(uint64_t position) const {
+  LogSpace space;
+  const std::lock_guard lock(segments_mutex_);
+  for (const auto& segment : segments_) {
+    const SegmentInfo& info = segment->info;
+    if (info.end() <= position || info.start >= end()) continue;
+    // The file of an earlier generation was cut off at its end.
+    const uint64_t bytes = segment->file_bytes - std::min(segment->file_bytes, kLogBlockBytes);
+    const uint64_t used = std::min(bytes, end() - info.start);
+    const uint64_t passed = std::min(used, position - std::min(position, info.start));
+    space.passed_bytes += passed;
+    space.replayed_bytes += used - passed;
+    space.unused_bytes += bytes - used;
+  }
+  return space;
 }
 
 std::vector<SegmentInfo> LogWriter::segments_within(uint64_t from, uint64_t to) const {
