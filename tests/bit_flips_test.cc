@@ -16,6 +16,7 @@
 
 #include "ashlar/database.h"
 #include "env/sim/sim_env.h"
+#include "support/disk_sizes.h"
 #include "support/random.h"
 #include "support/recipe.h"
 
@@ -107,6 +108,7 @@ class FlippedDatabase {
     options_.memory_budget = Options::kMinimumMemoryBudget;
     options_.compression = static_cast<Compression>(seed % 4);
     options_.durability = Durability::kProcess;
+    env_.set_capacity(kTightDiskBytes);  // for a log of one segment
     write();
     SimCrash crash = env_.crash_points();
     crash.advance_to(killed_at_);

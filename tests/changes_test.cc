@@ -15,6 +15,7 @@
 #include "ashlar/database.h"
 #include "ashlar/repair.h"
 #include "env/sim/sim_env.h"
+#include "support/disk_sizes.h"
 #include "support/expect.h"
 #include "support/power_loss.h"
 #include "support/random.h"
@@ -109,6 +110,11 @@ class Feed : public testing::Test {
     sim_ = std::move(after);
     sim_->record_history(false);
     reopen();
+  }
+  void restart_with_long_segments() {
+    auto empty = std::make_unique<SimEnv>(1);
+    empty->set_capacity(kTightDiskBytes);
+    restart(std::move(empty));
   }
 
   // Overwrites a few keys, so that the database stays small while its WAL grows.
@@ -389,6 +395,7 @@ TEST_F(Feed, ACopysBacklogOutlivesTheOriginalsAndAPowerCut) {  // [LOG-13]
 }
 
 TEST_F(Feed, ADamagedBacklogDoesNotFailACheckpoint) {
+  restart_with_long_segments();
   ASSERT_OK(db_->changes());
   write_and_flush(kMiB / 8);
   ASSERT_OK(db_->set("unflushed", "kept"));
@@ -483,6 +490,7 @@ TEST_F(Feed, AReadOnlyFeedOutlivesSegmentsWithoutCommits) {
 }
 
 TEST_F(Feed, DamageInTheBacklogEndsFeedsButNotTheDatabase) {
+  restart_with_long_segments();
   const std::string token = token_now(*db_);
   const auto view = open(*sim_, "/db", true);
   ChangeFeed follower = view->changes().value();

@@ -104,7 +104,7 @@ TEST_F(HostFolder, BackgroundThreadsBlockAsynchronousSignalsOnly) {
   // glibc blocks every signal in a thread until that has started.
   std::this_thread::sleep_for(std::chrono::milliseconds(500));
   const auto masks = blocked_signals_of_threads();
-  ASSERT_GE(masks.size(), before.size() + kLaneCount + 3);
+  ASSERT_GE(masks.size(), before.size() + 6);  // three of the database, and the three above
   const std::string own = std::to_string(gettid());
   EXPECT_EQ(masks.at(own), before.at(own));
   for (const auto& [thread, mask] : masks) {
@@ -330,6 +330,8 @@ TEST_F(HostFolder, UnsyncedWritesStopSoonAfterTheLogIsLost) {
     status = database->set("later", "value");
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
   }
+  // The write that reopens a small log finds the loss itself.
+  if (status.is(StatusCode::kIoError)) status = database->set("later", "value");
   EXPECT_CODE(status, kReadOnly);
 }
 

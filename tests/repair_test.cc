@@ -12,6 +12,7 @@
 
 #include "base/base_test_support.h"
 #include "base/coding.h"
+#include "support/disk_sizes.h"
 #include "support/expect.h"
 #include "support/layered_database.h"
 #include "support/power_loss.h"
@@ -38,6 +39,7 @@ class Repair : public testing::TestWithParam<Compression> {
  protected:
   Repair() : sim_(std::make_unique<SimEnv>(1)) {
     sim_->record_history(false);
+    sim_->set_capacity(kTightDiskBytes);  // for a log of one segment
     expected_ = make_layered_database(*sim_, "/db", GetParam(), 7);
   }
 
@@ -450,6 +452,7 @@ TEST(RepairCall, TakesTheNewestOfManyTables) {
 TEST(RepairCall, ATableOfACopyThatWasWrittenOnIsNotTakenForTheDatabasesOwn) {
   SimEnv sim(1);
   sim.record_history(false);
+  sim.set_capacity(kTightDiskBytes);
   const auto write_all = [&](const std::string& folder, const std::string& value) {
     auto database = Database::open(folder, layered_options(sim));
     ASSERT_OK(database);
@@ -495,6 +498,7 @@ TEST(RepairCall, APlaceInTheDatabaseIsRefusedHoweverItIsSpelled) {
 TEST(RepairCall, ALastSegmentThatIsCutAndHasNoHeaderIsReadAsFarAsItGoes) {
   SimEnv sim(1);
   sim.record_history(false);
+  sim.set_capacity(kTightDiskBytes);
   auto database = Database::open("/db", layered_options(sim));
   ASSERT_OK(database);
   constexpr std::size_t kCommits = 2500;

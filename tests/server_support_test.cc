@@ -219,7 +219,7 @@ TEST_F(Simulated, ACommitDoesNotStallUnlessThatWasForecast) {
 }
 
 TEST_F(Simulated, AFullDiskOrAFailedLogForecastsAStall) {
-  EXPECT_FALSE(engine().may_stall_writer(16384));
+  EXPECT_FALSE(engine().may_stall_writer(1024));
   EXPECT_FALSE(engine().is_out_of_space());
   sim_.set_capacity(sim_.used_bytes());
   Status written;

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "ashlar/database.h"
+#include "support/disk_sizes.h"
 #include "support/expect.h"
 #include "support/layered_database.h"
 #include "support/random.h"
@@ -302,10 +303,9 @@ TEST_F(Scrub, ReadsEverythingAboutOnceAWeek) {
 
 TEST_F(Scrub, KeepsToTheRateAndSleepsInBetween) {
   open(20'000);
-  const uint64_t calls = sim_.calls(SimCall::kRead);
   sim_.advance(std::chrono::seconds(1));
   sim_.run_background();
-  EXPECT_EQ(sim_.calls(SimCall::kRead), calls);
+  EXPECT_EQ(database_->statistics().scrub_bytes_read, 0u);
   EXPECT_GT(sim_.next_due_ns(), sim_.monotonic_ns());
   let_pass(hours(1));
   const uint64_t read = database_->statistics().scrub_bytes_read;
@@ -427,6 +427,7 @@ TEST_F(SmallDisk, IsFilledToAnExtentReadAndOpenedAgainWhileItIsFull) {
 class FullDisk : public testing::Test {
  protected:
   FullDisk() : sim_(1) {
+    sim_.set_capacity(kTightDiskBytes);
     sim_.record_history(false);
     auto opened = Database::open("/db", layered_options(sim_));
     EXPECT_OK(opened);

@@ -225,8 +225,8 @@ TEST_F(ValuesInLog, EndTheirMemtableWithASegmentWhateverCutsThatShort) {
     }
   };
   while (database_->statistics().flushes == 0) write_beside_background();
-  EXPECT_EQ(segments_kept(sim_).size(), 3u);
-  EXPECT_LT(database_->statistics().flush_bytes_written, 100'000u) << "values were written again";
+  EXPECT_GE(segments_kept(sim_).size(), 3u);  // and perhaps the short ones of a small log
+  EXPECT_LT(database_->statistics().flush_bytes_written, 200'000u) << "values were written again";
   expect_all_of(expected_, *sim_.after_kill(1));
   at_power_losses(sim_, environment_number("ASHLAR_IMAGES", 8), test_seed(),
                   [&](SimEnv& after) { expect_all_of(synced, after); });

@@ -39,15 +39,19 @@ uint64_t pointed_bytes(const TableSummary& table) {
 // Picks from a stream of entries with a probability in proportion to their size.
 class ByteSampler {
  public:
+  explicit ByteSampler(uint64_t bytes_per_sample = kBytesPerSample) : step_(bytes_per_sample) {}
+
   // The number of bytes that the entry stands for; 0 if it is not picked.
   uint64_t weigh(uint64_t bytes) {
     passed_ += bytes;
-    const uint64_t weight = passed_ / kBytesPerSample * kBytesPerSample;
+    if (passed_ < step_) return 0;
+    const uint64_t weight = passed_ / step_ * step_;
     passed_ -= weight;
     return weight;
   }
 
  private:
+  const uint64_t step_;
   uint64_t passed_ = 0;
 };
 
@@ -154,6 +158,26 @@ MemtableGarbage survey_memtables(const Liveness& liveness) {
     }
   }
   return garbage;
+}
+
+LiveMemtableBytes survey_live_bytes(const Liveness& liveness, uint64_t enough_bytes) {
+  LiveMemtableBytes live;
+  ByteSampler sampler(enough_bytes / kMaximumSamples + 1);
+  EntryView entry;
+  for (const auto& memtable : liveness.memtables()) {
+    const std::size_t end = memtable->complete_end();
+    for (auto at = memtable->first_record(end); at != 0; at = memtable->record_behind(at, end)) {
+      memtable->read_entry_at(at, &entry);
+      const uint64_t bytes = sampler.weigh(inline_bytes(entry));
+      if (bytes == 0 || !entry.is_live(liveness.now_ms())) continue;
+      if (liveness.is_hidden(entry, nullptr).value_or(false)) continue;
+      const uint64_t deadline_ms = deadline_of(entry.expires_at_ms);
+      (deadline_ms == 0 ? live.lasting_bytes : live.expiring_bytes) += bytes;
+      if (deadline_ms != 0) live.next_expiry_ms = std::min(live.next_expiry_ms, deadline_ms);
+      if (live.lasting_bytes > enough_bytes) return live;
+    }
+  }
+  return live;
 }
 
 SparseValueFiles find_sparse_value_files(const Version& version, double share,

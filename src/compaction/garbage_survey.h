@@ -27,6 +27,16 @@ struct MemtableGarbage {
 
 MemtableGarbage survey_memtables(const Liveness& liveness);
 
+// What a flush would keep of the memtables, without huge values.
+struct LiveMemtableBytes {
+  uint64_t lasting_bytes = 0;
+  uint64_t expiring_bytes = 0;  // of entries that have a deadline
+  uint64_t next_expiry_ms = UINT64_MAX;
+};
+
+// Stops once the lasting bytes exceed `enough_bytes`, which also sets the precision.
+LiveMemtableBytes survey_live_bytes(const Liveness& liveness, uint64_t enough_bytes);
+
 struct SparseValueFiles {
   std::set<uint64_t> files;
   std::set<uint64_t> tables;  // that point into the files

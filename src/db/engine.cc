@@ -210,6 +210,7 @@ Status Engine::checkpoint(const std::string& destination, CheckpointLog log) con
 Status Engine::write_checkpoint(const std::string& folder, const PlaceCheckpointFile& place,
                                 CheckpointInfo* info, CheckpointLog log) const {
   ASHLAR_TRY(check_process());
+  ASHLAR_TRY(health_.start_writing());
   const auto log_end = [this] { return read_only() ? log_.replayed().end : commits_.log_end(); };
   return copy_database({context_, pools_.plan, versions_, log_, log_end}, folder, place, info, log);
 }

@@ -24,10 +24,12 @@
 #include "ashlar/value.h"
 #include "base/key_space.h"
 #include "base/limits.h"
+#include "base/try.h"
 #include "db/background/compaction_triggers.h"
 #include "db/background/damage_watch.h"
 #include "db/background/job_runner.h"
 #include "db/background/log_maintenance.h"
+#include "db/background/log_shedder.h"
 #include "db/background/reclaimer.h"
 #include "db/background/scheduler.h"
 #include "db/background/scrub_schedule.h"
@@ -56,6 +58,8 @@
 
 namespace ashlar {
 
+class Recovery;
+
 // A call that only forwards is documented in the part that it forwards to. ARCHITECTURE.md gives
 // the order in which the parts' locks are taken.
 //
@@ -72,6 +76,10 @@ class Engine {
   // Stops background work and closes the WAL; only the destructor may follow. An error means that
   // acknowledged commits may be lost; see Database::close().
   Status shut_down();
+
+  // For a server, whose writer must not meet the short segments of a small database. It also ends
+  // deferred writing [ENG-10]. To be called right after opening.
+  Status keep_usual_log_sizes();
 
   bool is_inherited() const { return health_.is_inherited(); }
   Status check_process() const { return health_.check_process(); }
@@ -224,11 +232,12 @@ class Engine {
   // --- Maintenance ---
   Status verify(const std::function<bool(uint64_t done, uint64_t total)>& progress,
                 VerifyFindings* findings) const {
+    ASHLAR_TRY(health_.start_writing());
     return Verification(context_, versions_, views_, log_, huge_values_).verify(progress, findings);
   }
   Statistics statistics() const;
   const JobLog& job_log() const { return jobs_.job_log(); }
-  // Null in a read-only database.
+  // Null in a read-only database, and while writing is deferred [ENG-10].
   const LogWriter* log_writer() const { return log_.writer(); }
   // Whether there may be more, or other files, in the folder than when it was opened read-only.
   // [RO-2] True if any commit returned before this call that the engine does not show.
@@ -281,6 +290,11 @@ class Engine {
 
   Status open_folder(uint64_t log_limit, Role role);
   Result<bool> claim_folder();
+  Recovery new_recovery(uint64_t log_limit = UINT64_MAX);
+  bool may_defer_writing(Role role) const;
+  Status recover(uint64_t log_limit, Role role);
+  Status start_deferred_writing(const LogEnd& end);
+  void limit_deferral();
   void start_background_work();
   Status close_log();
   void close();
@@ -309,10 +323,15 @@ class Engine {
   LogMaintenance log_maintenance_;
   Reclaimer reclaimer_;
   SpaceSearch space_search_;
+  LogShedder shedder_;
   CompactionTriggers triggers_;
   ScrubSchedule scrub_;
   mutable ClockKeeper clock_keeper_{*this};
 
+  // For start_deferred_writing(), which may call a listener that asks for statistics. Taken before
+  // the locks of all parts.
+  std::recursive_mutex start_mutex_;
+  std::atomic<bool> runs_background_work_{false};
   Mutex history_mutex_;  // one change of the history at a time; taken before the manifest's lock
   std::atomic<CommitRelay*> relay_{nullptr};
   std::atomic<bool> has_older_replica_{false};

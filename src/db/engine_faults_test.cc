@@ -237,9 +237,11 @@ TEST_F(EngineFaults, FailedCallWhileMergingLosesNothing) {
           }
           return first;
         },
-        [this](SimEnv& env, const Status& status, bool failed) {
+        [this, call](SimEnv& env, const Status& status, bool failed) {
           ASSERT_TRUE(status.ok() || failed) << status.to_string();
-          ASSERT_TRUE(status.ok() || status.is(StatusCode::kIoError) ||
+          // An input that could not be read counts as damaged until it is read again.
+          const bool was_unreadable = call == SimCall::kRead && status.is(StatusCode::kCorruption);
+          ASSERT_TRUE(status.ok() || was_unreadable || status.is(StatusCode::kIoError) ||
                       status.is(StatusCode::kReadOnly))
               << status.to_string();
           expect_entries(env, "db");

@@ -23,6 +23,12 @@ namespace {
 // always find a moment at which all are there.
 constexpr int kReadOnlyAttempts = 20;
 constexpr std::chrono::milliseconds kReadOnlyPause{5};
+// [ENG-10] After this time a database sets aside the space that deletions need on a full disk.
+constexpr std::chrono::seconds kMaximumDeferral{1};
+// Closing waits for the loading of tables, which a brief visit does not need.
+constexpr std::chrono::milliseconds kDeferredLoadingDelay{10};
+// A longer WAL is worth an opening that may remove or flush it.
+constexpr uint64_t kMaximumDeferredLogBytes = 512 << 10;
 
 Status check_options(const Options& options) {
   ASHLAR_TRY(check_memory_budget(options.memory_budget));
@@ -76,7 +82,10 @@ Engine::Engine(const std::string& path, const Options& options, Env& env,
       damage_(versions_, tasks_, [this] { scheduler_.schedule_merge(); }),
       scheduler_({context_, counters_, health_, tasks_, versions_, views_, memory_, log_, throttle_,
                   commits_, jobs_, damage_},
-                 [this] { triggers_.schedule_expiry_check(); }),
+                 [this] {
+                   triggers_.schedule_expiry_check();
+                   if (log_maintenance_.can_shrink()) triggers_.schedule_idle_check();
+                 }),
       log_maintenance_({context_, health_, tasks_, pools_.plan, versions_, views_, memory_,
                         memtables_, log_, throttle_, commits_},
                        [this] {
@@ -91,10 +100,13 @@ Engine::Engine(const std::string& path, const Options& options, Env& env,
                        }),
       reclaimer_({context_, counters_, health_, tasks_, pools_.plan, versions_, views_, memory_,
                   log_, commits_, jobs_, damage_, scheduler_, log_maintenance_}),
-      space_search_({context_, counters_, tasks_, memory_, log_, jobs_, scheduler_,
+      space_search_({context_, counters_, health_, tasks_, memory_, log_, jobs_, scheduler_,
                      log_maintenance_, reclaimer_}),
+      shedder_({context_, health_, tasks_, versions_, views_, log_, commits_, jobs_, scheduler_,
+                log_maintenance_},
+               [this] { triggers_.schedule_idle_check(); }),
       triggers_({context_, counters_, health_, tasks_, pools_, versions_, views_, memory_,
-                 memtables_, commits_, jobs_, scheduler_, log_maintenance_, reclaimer_}),
+                 memtables_, commits_, jobs_, scheduler_, log_maintenance_, reclaimer_, shedder_}),
       scrub_(context_, counters_, tasks_, &pools_.budget, versions_, views_) {}
 
 TaskRunner::Hooks Engine::task_hooks() {
@@ -146,12 +158,13 @@ Result<std::unique_ptr<Engine>> Engine::open(const std::string& path, const Opti
   Env& env = options.env != nullptr ? *options.env : *real_env();
   uint64_t log_limit = UINT64_MAX;
   for (int attempt = 1;; ++attempt) {
-    std::unique_ptr<Engine> engine(new Engine(path, options, env, hosting));
+    std::unique_ptr<Engine> engine;
     Status opened;
     try {
+      engine.reset(new Engine(path, options, env, hosting));
       opened = engine->open_folder(log_limit, role);
     } catch (const std::system_error& error) {  // the executor's begin here
-      opened = Status::busy(path + ": can't start a thread: " + error.what());
+      return Status::busy(path + ": can't start a thread: " + error.what());
     }
     if (opened.ok()) return engine;
     const bool may_have_changed = opened.is(StatusCode::kBusy) ||
@@ -175,21 +188,102 @@ Status Engine::open_folder(uint64_t log_limit, Role role) {
                      " bytes, three quarters of the memory that this process may use");
   }
   ASHLAR_TRY_ASSIGN(const bool exists, claim_folder());
-  ASHLAR_TRY(exists ? versions_.recover(!read_only())
-                    : clear_free_folder(context_.env, context_.path));
-  if (next_expiry_ms(*versions_.current()) != 0 || has_collection_format())
-    context_.clock.note_deadline();
-  if (role == Role::kLeader) clock_keeper_.resume();
-  ASHLAR_TRY(commits_.begin(versions_));
-  Recovery recovery({context_, health_, tasks_, pools_, versions_, views_, memory_, memtables_,
-                     log_, huge_values_, commits_, jobs_, log_maintenance_},
-                    log_limit);
-  ASHLAR_TRY(exists ? recovery.recover_log() : recovery.create_database());
+  if (exists) {
+    ASHLAR_TRY(recover(log_limit, role));
+  } else {
+    ASHLAR_TRY(clear_free_folder(context_.env, context_.path));
+    if (role == Role::kLeader) clock_keeper_.resume();
+    ASHLAR_TRY(commits_.begin(versions_));
+    ASHLAR_TRY(new_recovery().create_database());
+  }
   views_.make_visible(commits_.last_sequence());
   if (role == Role::kLeader && !read_only()) ASHLAR_TRY(begin_epoch_at_opening());
   if (!read_only()) begin_history_if_asked(*this);
   counters_.bytes_at_opening = stored_bytes_of(*views_.current());
-  start_background_work();
+  memory_.update_cache_capacity();
+  if (health_.is_deferred()) {
+    tasks_.submit(Lane::kMaintenance, kDeferredLoadingDelay,
+                  [this] { memory_.schedule_loading(); });
+  } else if (!hosting().is_brief) {
+    memory_.schedule_loading();
+  }
+  if (read_only()) return {};
+  if (!hosting().is_brief) scrub_.start();
+  if (health_.is_deferred()) {
+    limit_deferral();
+  } else {
+    start_background_work();
+  }
+  return {};
+}
+
+Recovery Engine::new_recovery(uint64_t log_limit) {
+  return {{context_, health_, tasks_, pools_, versions_, views_, memory_, memtables_, log_,
+           huge_values_, commits_, jobs_, log_maintenance_},
+          log_limit};
+}
+
+// As far as the folder shows. Only a clean closing removes the ring.
+bool Engine::may_defer_writing(Role role) const {
+  return !read_only() && role == Role::kLeader &&
+         !context_.env.exists(join_path(context_.path, kLogRingName)).value_or(true) &&
+         log_maintenance_.may_have_small_log() &&
+         log_.statistics().segment_bytes <= kMaximumDeferredLogBytes;
+}
+
+Status Engine::recover(uint64_t log_limit, Role role) {
+  const bool may_defer = may_defer_writing(role);
+  ASHLAR_TRY(versions_.recover(!read_only(), may_defer));
+  if (next_expiry_ms(*versions_.current()) != 0 || has_collection_format())
+    context_.clock.note_deadline();
+  if (role == Role::kLeader) clock_keeper_.resume();
+  ASHLAR_TRY(commits_.begin(versions_));
+  Recovery recovery = new_recovery(log_limit);
+  ASHLAR_TRY_ASSIGN(LogEnd end, recovery.recover_log());
+  if (read_only()) return {};
+  if (may_defer && Recovery::is_clean(end) && log_maintenance_.small_log_bytes() != 0) {
+    views_.active_memtable()->end_appending();
+    health_.defer_writing([this, last = std::move(end)] { return start_deferred_writing(last); });
+    return {};
+  }
+  if (may_defer) ASHLAR_TRY(versions_.start_writing());
+  return recovery.resume_log(end);
+}
+
+Status Engine::keep_usual_log_sizes() {
+  log_maintenance_.keep_usual_sizes();
+  ASHLAR_TRY(health_.start_writing());
+  if (!read_only() && log_.writer()->is_small()) log_.writer()->rest();
+  return {};
+}
+
+void Engine::limit_deferral() {
+  tasks_.submit(Lane::kLogFiles, kMaximumDeferral, [this] {
+    if (!health_.start_writing().ok() && !health_.has_failed()) limit_deferral();
+  });
+}
+
+// A full disk or a lack of descriptors allows another attempt, unless the WAL has begun.
+Status Engine::start_deferred_writing(const LogEnd& end) {
+  const std::lock_guard lock(start_mutex_);
+  if (!health_.is_deferred() || health_.has_failed()) return health_.refuse_write();
+  Status started;
+  try {
+    started = versions_.start_writing();
+    if (started.ok()) started = new_recovery().resume_log(end);
+    if (!started.ok() && log_.writer() != nullptr)
+      started = Status::io_error(std::string(started.message()));
+    if (started.ok()) start_background_work();
+  } catch (const std::bad_alloc&) {
+    if (log_.writer() != nullptr) health_.fail_for_memory();
+    throw;
+  }
+  if (!started.ok()) {
+    health_.note_write_failure(started);
+    return started;
+  }
+  health_.end_deferral();
+  scheduler_.schedule_flush();  // and then merges; neither could be scheduled before
   return {};
 }
 
@@ -226,16 +320,13 @@ Result<bool> Engine::claim_folder() {
 }
 
 void Engine::start_background_work() {
-  memory_.update_cache_capacity();
-  if (!hosting().is_brief) memory_.schedule_loading();
-  if (read_only()) return;
+  if (runs_background_work_.exchange(true)) return;
   scheduler_.schedule_flush();
   if (hosting().is_brief) return;
   scheduler_.schedule_merge();
   // Nobody may write any more, and the last closing cut tidying short.
   triggers_.schedule_idle_check();
   reclaimer_.start();
-  scrub_.start();
 }
 
 // Whoever loses a segment behind a clean end is told. Where this fails, nothing else is lost.
@@ -251,6 +342,8 @@ Engine::~Engine() {
 }
 
 Status Engine::shut_down() {
+  if (runs_background_work_ && !hosting().is_brief && !context_.stopping.load())
+    best_effort([this] { shedder_.shed_before_closing(); });
   if (context_.stopping.exchange(true)) return {};
   reclaimer_.wake();
   tasks_.stop();

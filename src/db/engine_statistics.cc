@@ -73,11 +73,12 @@ double write_amplification_of(const Statistics& s, uint64_t bytes_at_opening) {
 }  // namespace
 
 Statistics Engine::statistics() const {
+  const Status state = health_.writable();
   Statistics s;
   s.sequence = views_.visible();
   count_memtables(*views_.current(), &s);
   fill_tiers(*versions_.current(), &s);
-  const LogStatistics log = log_.statistics();
+  const LogStatistics log = health_.is_deferred() ? LogStatistics() : log_.statistics();
   s.log_segments = log.segments;
   s.log_bytes = log.segment_bytes;
   s.log_bytes_written = log.bytes_written;
@@ -113,7 +114,6 @@ Statistics Engine::statistics() const {
   s.scrub_problems = scrub.problems;
   s.scrub_passes = scrub.passes;
   s.last_scrub_ms = scrub.last_pass_ms;
-  const Status state = health_.writable();
   s.writable = state.ok();
   for (const Status& each : {state, scheduler_.error(), damage_.damage_left()}) {
     if (each.ok()) continue;

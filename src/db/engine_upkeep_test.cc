@@ -332,12 +332,13 @@ TEST_F(EngineUpkeep, WhatFittedIntoAMemtableFitsIntoOneWhenItIsReplayed) {
   const int counted = fitting / 100 * 98;
   for (int i = 0; i < counted; ++i) count(i);
   ASSERT_EQ(engine->statistics().memtable_entries, counted);
-  engine.reset();
-  engine = open();
-  EXPECT_EQ(engine->statistics().memtable_entries, counted);
+  const auto killed = env_.after_kill(1);  // closing would flush so few keys
+  options_.env = killed.get();
+  const auto replayed = open();
+  EXPECT_EQ(replayed->statistics().memtable_entries, counted);
   const EpochGuard guard;
   FoundEntry found;
-  ASSERT_TRUE(engine->find("9", nullptr, &found).ok());
+  ASSERT_TRUE(replayed->find("9", nullptr, &found).ok());
   EXPECT_EQ(found.value, std::to_string((counted / 10 * 10 - 1) % 1000));
 }
 
@@ -567,12 +568,16 @@ TEST_F(EngineUpkeep, AMergeThatIsGivenUpBecauseTheLogFailedIsNoSuccess) {
   set(*engine, "large", noise(5000, 1));  // compressed by a merge of its own
   fill(*engine, "a", 20);
   fill(*engine, "b", 20);
+  bool has_failed = false;
   engine->submit_maintenance([&] {
+    has_failed = true;
     env_.inject({.call = SimCall::kWrite, .lasting = true, .path_part = ".log"});
     env_.inject({.call = SimCall::kSync, .lasting = true, .path_part = ".log"});
     EXPECT_FALSE(engine->set("k", "v", {.durability = Durability::kDisk, .ttl = {}}).ok());
   });
-  EXPECT_FALSE(engine->compact().ok());
+  Status compacted;
+  while (!has_failed) compacted = engine->compact();  // the seed decides when that task runs
+  EXPECT_FALSE(compacted.ok());
 }
 
 // --- Scrubbing -----------------------------------------------------------------------------------
@@ -785,6 +790,7 @@ TEST_F(EngineUpkeep, DamagedLogIsAFindingBesideTheOthers) {
 
 // Closing the database removes the ring, which had the only sound copy.
 TEST_F(EngineUpkeep, DamagedLogIsAFindingAlsoWhereTheRingHasIt) {
+  env_.set_capacity(uint64_t{1} << 30);  // on a nearly full disk the ring has its usual size
   options_.durability = Durability::kDisk;
   const auto engine = open();
   for (int i = 0; i < 50; ++i) set(*engine, "k" + std::to_string(i), noise(500, 1));

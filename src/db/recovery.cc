@@ -58,10 +58,10 @@ Status Recovery::create_database() {
   return {};
 }
 
-Status Recovery::recover_log() {
+Result<LogEnd> Recovery::recover_log() {
   const LogBounds bounds = versions_.log_bounds();
   log_limit_ = std::max(log_limit_, bounds.synced);  // [PURGE-2]
-  ASHLAR_TRY_ASSIGN(const LogEnd end, replay());
+  ASHLAR_TRY_ASSIGN(LogEnd end, replay());
   if (end.position < bounds.synced) {
     return Status::corruption(
         context_.path + ": the log ends at position " + std::to_string(end.position) +
@@ -72,9 +72,15 @@ Status Recovery::recover_log() {
   commits_.raise_last_sequence(end.last_sequence);
   log_.set_replayed(
       {.end = std::min(end.position, log_limit_), .generation = end.segments.back().generation});
-  if (!context_.options.read_only) return resume_log(end);
+  if (!context_.options.read_only) return end;
   views_.active_memtable()->end_appending();
-  return check_value_files_of_log();
+  ASHLAR_TRY(check_value_files_of_log());
+  return end;
+}
+
+bool Recovery::is_clean(const LogEnd& end) {
+  return end.ended && !end.dropped && end.leftovers.size() == end.finished.size() &&
+         count_generations(end.segments) <= kMaximumReplayedGenerations;
 }
 
 Result<LogEnd> Recovery::replay() {
@@ -169,7 +175,7 @@ Status Recovery::resume_log(const LogEnd& end) {
 }
 
 Status Recovery::start_log(const LogEnd& end) {
-  ASHLAR_TRY(log_.start(end, commits_.last_sequence() + 1));
+  ASHLAR_TRY(log_.start(end, commits_.last_sequence() + 1, log_maintenance_.small_log_bytes()));
   log_maintenance_.attach();
   return {};
 }

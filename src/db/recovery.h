@@ -17,7 +17,7 @@
 namespace ashlar {
 
 // Ownership: lives for one attempt to open.
-// Threads:   the one that opens the database.
+// Threads:   one at a time.
 class Recovery {
  public:
   struct Parts {
@@ -41,9 +41,12 @@ class Recovery {
 
   // In an empty folder.
   Status create_database();
-  // After the manifest has been read: replays the WAL and, unless read-only, starts a new
-  // generation of it.
-  Status recover_log();
+  // After the manifest has been read: replays the WAL.
+  Result<LogEnd> recover_log();
+  // [ENG-10] Whether resume_log() can wait: it would neither mend nor flush anything.
+  static bool is_clean(const LogEnd& end);
+  // Starts a new generation of the WAL. It may be called again if it has made no LogWriter.
+  Status resume_log(const LogEnd& end);
 
  private:
   Result<LogEnd> replay();
@@ -52,7 +55,6 @@ class Recovery {
   Status check_value_files_of_log() const;
   Result<bool> try_to_flush_active(uint64_t log_position);
   Status keep_room_for_log();
-  Status resume_log(const LogEnd& end);
   Status start_log(const LogEnd& end);
   Status flush_replayed(uint64_t log_position);
   Status note_start_of_log(uint64_t start);

@@ -75,6 +75,8 @@ class File {
   // Whether it is known that the system's cache lacks some of a part, and is not fetching it: of
   // files that are `one_of_many` at most. Takes a microsecond.
   virtual bool is_uncached(uint64_t /*offset*/, std::size_t /*bytes*/) const { return false; }
+  // Tells that a file that is `one_of_many` will hardly be read again, and needs no descriptor.
+  virtual void release_descriptor() const {}
   virtual const std::string& path() const = 0;
   // kIoError if path() is known not to lead to this file any more, or if this process has lost its
   // lock of the folder. Takes a few system calls.
@@ -231,7 +233,7 @@ class Env {
   virtual void sleep(std::chrono::microseconds duration) = 0;
   virtual uint64_t random() = 0;  // 64 bits, not predictable in the real world
 
-  // A set of lanes of its own for each database.
+  // A set of lanes of its own for each database. Throws std::system_error if it gets no threads.
   virtual std::unique_ptr<Executor> new_executor() = 0;
 };
 

@@ -2,7 +2,14 @@
 
 #include <utility>
 
+#include "base/best_effort.h"
+
 namespace ashlar {
+namespace {
+
+constexpr std::chrono::milliseconds kActivationRetryDelay{10};
+
+}  // namespace
 
 SerialQueue::SerialQueue(WorkerPool* pool)
     : pool_(*pool), timer_(&pool->timers(), [this] {
@@ -25,8 +32,8 @@ void SerialQueue::submit_after(std::chrono::nanoseconds delay, Task task) {
 
 void SerialQueue::activate() {
   if (is_active_ || is_stopping_) return;
-  pool_.submit([this] { drain(); });
-  is_active_ = true;
+  is_active_ = best_effort([this] { pool_.submit([this] { drain(); }); });
+  if (!is_active_) timer_.set(Timer::Clock::now() + kActivationRetryDelay);
 }
 
 void SerialQueue::drain() {

@@ -6,18 +6,21 @@
 
 #include "env/env.h"
 #include "env/lane_priority.h"
+#include "env/process_wide.h"
 #include "env/serial_queue.h"
 
 namespace ashlar {
 namespace {
 
 constexpr std::size_t kSharedReadThreads = 32;
-constexpr std::size_t kStorageConcurrency = 4;
+// Enough to sync the WALs of hundreds of databases within kLogFlushMilliseconds.
+constexpr std::size_t kProcessStorageConcurrency = 16;
 constexpr std::size_t kBackgroundConcurrency = 2;
 
 class PooledExecutor final : public Executor {
  public:
-  explicit PooledExecutor(SharedThreads* threads) {
+  explicit PooledExecutor(SharedThreads* threads, std::shared_ptr<SharedThreads> owned = nullptr)
+      : owned_(std::move(owned)) {
     for (int lane = 0; lane < kLaneCount; ++lane) {
       lanes_.emplace_back(gives_way(static_cast<Lane>(lane)) ? &threads->background
                                                              : &threads->storage);
@@ -42,14 +45,23 @@ class PooledExecutor final : public Executor {
   }
 
  private:
+  const std::shared_ptr<SharedThreads> owned_;
   std::deque<SerialQueue> lanes_;
+};
+
+// Starts its first threads at once, so that a lack of threads is an error of opening.
+struct ProcessThreads : SharedThreads {
+  ProcessThreads() : SharedThreads(kProcessStorageConcurrency) {
+    storage.start_first_thread();
+    background.start_first_thread();
+  }
 };
 
 }  // namespace
 
-SharedThreads::SharedThreads()
+SharedThreads::SharedThreads(std::size_t storage_concurrency)
     : reads(&timers, {.thread_name = "ashlar-read", .concurrency = kSharedReadThreads}),
-      storage(&timers, {.thread_name = "ashlar-storage", .concurrency = kStorageConcurrency}),
+      storage(&timers, {.thread_name = "ashlar-storage", .concurrency = storage_concurrency}),
       background(&timers, {.thread_name = "ashlar-merge",
                            .concurrency = kBackgroundConcurrency,
                            .niceness = kNiceness}),
@@ -58,6 +70,15 @@ SharedThreads::SharedThreads()
 
 std::unique_ptr<Executor> SharedThreads::new_executor() {
   return std::make_unique<PooledExecutor>(this);
+}
+
+std::shared_ptr<SharedThreads> process_threads() {
+  return process_wide<ProcessThreads>();
+}
+
+std::unique_ptr<Executor> new_process_executor() {
+  const std::shared_ptr<SharedThreads> threads = process_threads();
+  return std::make_unique<PooledExecutor>(threads.get(), threads);
 }
 
 }  // namespace ashlar

@@ -1,6 +1,7 @@
-// The thread pools that all databases of a server share.
+// The thread pools that the databases of a process, or of a cluster's node, share.
 #pragma once
 
+#include <cstddef>
 #include <memory>
 
 #include "env/read_pool.h"
@@ -15,7 +16,7 @@ class Executor;
 // Ownership: outlives its executors and queues.
 // Threads:   any.
 struct SharedThreads {
-  SharedThreads();
+  explicit SharedThreads(std::size_t storage_concurrency = 4);
 
   // The lanes of one database, as serial queues on `storage` and `background`.
   std::unique_ptr<Executor> new_executor();
@@ -27,5 +28,11 @@ struct SharedThreads {
   WorkerPool background;  // compactions and maintenance, at a lower priority
   WorkerPool foreground;  // work that clients wait for
 };
+
+// The pools of all databases that have no host. They exist while they are referenced. Throws
+// std::system_error if they cannot get their first threads.
+std::shared_ptr<SharedThreads> process_threads();
+// The lanes of one database on those pools, which it references.
+std::unique_ptr<Executor> new_process_executor();
 
 }  // namespace ashlar

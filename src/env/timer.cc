@@ -30,7 +30,7 @@ void TimerThread::run() {
       schedule_changed_.wait_until(lock.native(), time);
       continue;
     }
-    schedule_.erase(schedule_.begin());
+    timer->node_ = schedule_.extract(schedule_.begin());
     timer->entry_.reset();
     running_ = timer;
     lock.unlock();
@@ -41,11 +41,18 @@ void TimerThread::run() {
   }
 }
 
+Timer::Timer(TimerThread* thread, std::function<void()> callback)
+    : thread_(*thread), callback_(std::move(callback)) {
+  TimerThread::Schedule own{{Clock::time_point(), this}};
+  node_ = own.extract(own.begin());
+}
+
 void Timer::set(Clock::time_point time) {
   const Locked lock(thread_.mutex_);
   if (is_stopped_ || (entry_ && (*entry_)->first <= time)) return;
-  const auto entry = thread_.schedule_.emplace(time, this);
-  if (entry_) thread_.schedule_.erase(*entry_);
+  if (entry_) node_ = thread_.schedule_.extract(*entry_);
+  node_.key() = time;
+  const auto entry = thread_.schedule_.insert(std::move(node_));
   entry_ = entry;
   if (entry == thread_.schedule_.begin()) thread_.schedule_changed_.notify_one();
 }

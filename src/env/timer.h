@@ -45,13 +45,12 @@ class Timer {
  public:
   using Clock = TimerThread::Clock;
 
-  Timer(TimerThread* thread, std::function<void()> callback)
-      : thread_(*thread), callback_(std::move(callback)) {}
+  Timer(TimerThread* thread, std::function<void()> callback);
   ~Timer() { stop(); }
   Timer(const Timer&) = delete;
   Timer& operator=(const Timer&) = delete;
 
-  // Does nothing if the timer is stopped, or already set to an earlier time.
+  // Does nothing if the timer is stopped, or already set to an earlier time. Needs no memory.
   void set(Clock::time_point time);
   // Cancels the timer for good, and waits for a running callback.
   void stop();
@@ -62,6 +61,7 @@ class Timer {
   TimerThread& thread_;
   const std::function<void()> callback_;
   std::optional<TimerThread::Schedule::iterator> entry_;
+  TimerThread::Schedule::node_type node_;  // the entry's memory while the timer is not set
   bool is_stopped_ = false;
 };
 

@@ -65,7 +65,7 @@ void WorkerPool::supervise() {
   for (; ready_count < tasks_.size(); ++ready_count) {
     if (Worker* const worker = activate_idle_worker()) {
       worker->woken.notify_one();
-    } else if (!may_start_thread() || !start_thread()) {
+    } else if (!may_start_thread() || !try_start_thread()) {
       break;
     }
   }
@@ -85,19 +85,28 @@ bool WorkerPool::may_start_thread() const {
   return active_count_ < options_.concurrency && thread_count_ < options_.maximum_threads;
 }
 
-bool WorkerPool::start_thread() {
+void WorkerPool::start_first_thread() {
+  const Locked lock(mutex_);
+  start_thread();
+}
+
+void WorkerPool::start_thread() {
+  const auto exited = std::ranges::find(workers_, Worker::State::kExited, &Worker::state);
+  Worker* const worker = exited != workers_.end() ? &*exited : &workers_.emplace_back();
+  idle_.reserve(workers_.size());
+  if (worker->thread.joinable()) worker->thread.join();
+  worker->thread = start_background_thread([this, worker] { work(worker); });
+  worker->state = Worker::State::kReady;
+  ++thread_count_;
+  ++active_count_;
+}
+
+bool WorkerPool::try_start_thread() {
   try {
-    const auto exited = std::ranges::find(workers_, Worker::State::kExited, &Worker::state);
-    Worker* const worker = exited != workers_.end() ? &*exited : &workers_.emplace_back();
-    idle_.reserve(workers_.size());
-    if (worker->thread.joinable()) worker->thread.join();
-    worker->thread = start_background_thread([this, worker] { work(worker); });
-    worker->state = Worker::State::kReady;
+    start_thread();
   } catch (const std::exception&) {
     return false;  // the existing threads do the work, and the supervisor tries again
   }
-  ++thread_count_;
-  ++active_count_;
   return true;
 }
 

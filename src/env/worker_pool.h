@@ -19,7 +19,7 @@ namespace ashlar {
 // counts as stalled and gives its place to the next one, so blocked tasks do not starve the others.
 // Threads start on demand, and all but one exit when they are idle.
 //
-// Only the timer thread starts threads, because a thread inherits its creator's priority.
+// Only the timer thread starts further threads, because a thread inherits its creator's priority.
 //
 // Threads: any.
 class WorkerPool {
@@ -36,7 +36,9 @@ class WorkerPool {
   // Runs the submitted tasks to their end.
   ~WorkerPool();
 
-  // The task must not throw.
+  // For the timer thread's creator, before the first task. Throws what std::thread throws.
+  void start_first_thread();
+  // The task must not throw. After std::bad_alloc it is not queued.
   void submit(std::function<void()> task);
 
   TimerThread& timers() const { return timers_; }
@@ -59,7 +61,8 @@ class WorkerPool {
   // Returns null if no idle worker may run now. The caller notifies the worker.
   Worker* activate_idle_worker() ASHLAR_REQUIRES(mutex_);
   bool may_start_thread() const ASHLAR_REQUIRES(mutex_);
-  bool start_thread() ASHLAR_REQUIRES(mutex_);
+  void start_thread() ASHLAR_REQUIRES(mutex_);
+  bool try_start_thread() ASHLAR_REQUIRES(mutex_);
   void work(Worker* worker);
   void run_next_task(Worker* worker) ASHLAR_REQUIRES(mutex_);
   // Returns false if the thread is to exit.

@@ -118,6 +118,7 @@ Status Server::Parts::open_shard() {
                                        ? DatabaseInternals::open_follower(folder, options)
                                        : DatabaseInternals::open(folder, options));
   shard.open(std::move(database));
+  ASHLAR_TRY(shard.engine().keep_usual_log_sizes());
   state.settings.memory = shard.engine().memory_budget().total();
   ASHLAR_TRY_ASSIGN(const uint64_t first_id, first_free_collection_id(shard.engine()));
   shard.ids.restart_at(first_id);

@@ -341,7 +341,7 @@ Status VersionSet::verify() const {
                             ": does not name the files that make up the database");
 }
 
-Status VersionSet::recover(bool for_writing) {
+Status VersionSet::recover(bool for_writing, bool defers_manifest) {
   ASHLAR_TRY_ASSIGN(manifest_number_, read_current(env_, folder_));
   State state;
   ASHLAR_TRY(read_state(manifest_number_, &state, [this](const VersionEdit& edit) { note(edit); }));
@@ -363,6 +363,12 @@ Status VersionSet::recover(bool for_writing) {
     }
   }
   ASHLAR_TRY(remove_leftovers(std::move(unnamed)));
+  return defers_manifest ? Status() : start_writing();
+}
+
+Status VersionSet::start_writing() {
+  const std::lock_guard apply_lock(apply_mutex_);
+  if (manifest_ != nullptr) return {};
   // On a full disk the next edit starts it, once there is room; the old one is right until then.
   const Status started = start_manifest(state_);
   return started.is(StatusCode::kNoSpace) ? make_durable(manifest_number_) : started;

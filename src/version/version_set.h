@@ -39,8 +39,11 @@ class VersionSet {
   // Reads CURRENT and the manifest and opens every table. With `for_writing`, starts a new manifest
   // and removes the files that no version names (tables, value files and manifests that a crash
   // left behind), but not log segments.
+  // With `defers_manifest`, the new manifest waits for start_writing() or the first edit.
   //   kNotFound  no CURRENT.
-  Status recover(bool for_writing);
+  Status recover(bool for_writing, bool defers_manifest = false);
+  // Starts that manifest, unless there is one.
+  Status start_writing();
 
   std::shared_ptr<const Version> current() const;
   // Skips numbers that a user's file in the folder has in its name.

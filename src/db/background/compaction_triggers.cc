@@ -53,6 +53,7 @@ CompactionTriggers::CompactionTriggers(const Parts& parts)
       scheduler_(parts.scheduler),
       log_maintenance_(parts.log_maintenance),
       reclaimer_(parts.reclaimer),
+      shedder_(parts.shedder),
       scan_listener_([this](const UserCursor::Report& report) {
         // Cursors end in destructors; the next one asks again.
         best_effort([&] { note_scan(report); });
@@ -79,7 +80,8 @@ void CompactionTriggers::check_idle() {
     return;
   }
   commits_.mark_last_deletions();
-  if ((jobs_.merges_runs_when_idle() || outdates_tables()) && commits_.rotate_memtable(1)) {
+  if ((jobs_.merges_runs_when_idle() || outdates_tables() || shedder_.flush_pays_at_rest()) &&
+      commits_.rotate_memtable(1)) {
     if (idle_check_.claim()) {
       scheduler_.flush_then(&idle_check_);
     } else {
@@ -148,7 +150,7 @@ void CompactionTriggers::check_expiry() {
 }
 
 void CompactionTriggers::note_scan(const UserCursor::Report& report) {
-  if (context_.options.read_only || health_.has_failed()) return;
+  if (context_.options.read_only || health_.is_deferred() || health_.has_failed()) return;
   // While a merge runs, nobody knows yet what it cost or what it leaves.
   const bool awaited = counters_.merge_running.load(std::memory_order_relaxed) ||
                        scheduler_.is_tidying() || scheduler_.tidying_awaits_flush();

@@ -8,6 +8,7 @@
 #include "base/mutex.h"
 #include "db/background/job_runner.h"
 #include "db/background/log_maintenance.h"
+#include "db/background/log_shedder.h"
 #include "db/background/range_costs.h"
 #include "db/background/reclaimer.h"
 #include "db/background/scheduler.h"
@@ -34,6 +35,7 @@ class CompactionTriggers {
     Scheduler& scheduler;
     LogMaintenance& log_maintenance;
     Reclaimer& reclaimer;
+    LogShedder& shedder;
   };
 
   explicit CompactionTriggers(const Parts& parts);
@@ -70,6 +72,7 @@ class CompactionTriggers {
   Scheduler& scheduler_;
   LogMaintenance& log_maintenance_;
   Reclaimer& reclaimer_;
+  LogShedder& shedder_;
   const UserCursor::ScanListener scan_listener_;
 
   Task idle_check_{tasks_, Lane::kMaintenance, Task::Rearm::kByWork, [this] { check_idle(); }};

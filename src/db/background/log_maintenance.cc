@@ -1,6 +1,7 @@
 #include "db/background/log_maintenance.h"
 
 #include <algorithm>
+#include <bit>
 #include <optional>
 #include <utility>
 
@@ -10,6 +11,9 @@
 
 namespace ashlar {
 namespace {
+
+constexpr uint64_t kMinimumSmallLogBytes = 16 << 10;
+constexpr std::chrono::seconds kFreeSpaceCheckInterval{30};
 
 // With an external log the sync only detects a failed disk or a removed folder. It comes before the
 // idle check, because the next commit after a sync is what schedules that check again.
@@ -63,6 +67,8 @@ void LogMaintenance::write_out(LogWriter::Reach reach) {
     health_.note_write_failure(written);
   }
   schedule_log_files();  // the reserve, or what there was no room for before
+  // A process may write to hundreds of small databases before the first of them rests.
+  if (log_.writer()->is_small()) log_.writer()->close_files();
   throttle_.update_debt();
   memtables_.work_ahead_of_writers();
 }
@@ -75,15 +81,48 @@ void LogMaintenance::schedule_log_files() {
 
 void LogMaintenance::make_files() {
   if (const Status made = log_.writer()->make_files(); !made.ok()) health_.note_write_failure(made);
+  if (log_.writer()->is_small()) log_.writer()->close_files();
+}
+
+bool LogMaintenance::may_have_small_log() const {
+  return !keeps_usual_sizes_ && !log_.is_kept() && !health_.is_out_of_space() &&
+         !is_nearly_full(context_.env.free_bytes(context_.path));
+}
+
+std::size_t LogMaintenance::small_log_bytes() const {
+  const uint64_t stored = stored_bytes_of(*views_.current());
+  if (stored >= kSmallDatabaseBytes || !may_have_small_log()) return 0;
+  return std::max(std::bit_floor(stored / 2), kMinimumSmallLogBytes);
+}
+
+bool LogMaintenance::can_shrink() const {
+  const std::size_t bytes = small_log_bytes();
+  return bytes != 0 && (rested_bytes_ == 0 || bytes < rested_bytes_);
+}
+
+void LogMaintenance::watch_free_space() {
+  if (context_.env.free_bytes(context_.path) == UINT64_MAX) return;
+  space_check_.try_schedule(kFreeSpaceCheckInterval);
+}
+
+// A small log takes its full reserve while the disk still has room for it.
+void LogMaintenance::check_free_space() {
+  if (!log_.writer()->is_small() || health_.has_failed()) return;
+  if (may_have_small_log()) return space_check_.try_schedule(kFreeSpaceCheckInterval);
+  log_.writer()->rest();
+  make_files();
 }
 
 // What the log keeps ready for writers who do not come.
 void LogMaintenance::drop_unused_segments() {
   log_.writer()->use_long_segments(false);
-  log_.writer()->rest();
+  log_.writer()->rest(rested_bytes_ = small_log_bytes());
   if (const Status shortened = shorten_log(); !shortened.ok()) {
     context_.log(LogLevel::kWarning, "the log was not shortened: " + shortened.to_string());
   }
+  if (!log_.writer()->is_small()) return;
+  log_.writer()->close_files();
+  watch_free_space();
 }
 
 void LogMaintenance::leave_long_segments() {

@@ -1,6 +1,8 @@
 // Background work on the write-ahead log (WAL).
 #pragma once
 
+#include <atomic>
+#include <cstddef>
 #include <functional>
 
 #include "db/core/engine_context.h"
@@ -40,7 +42,15 @@ class LogMaintenance {
 
   // Starts listening to the LogWriter, before its first append.
   void attach();
+  // False where the WAL keeps its usual sizes however small the database is: for a server, for
+  // readers of old segments, and on a disk that is nearly full.
+  bool may_have_small_log() const;
+  void keep_usual_sizes() { keeps_usual_sizes_ = true; }
+  // The argument for LogWriter::rest(), in proportion to the data; 0 for the usual sizes.
+  std::size_t small_log_bytes() const;
   void drop_unused_segments();
+  // Whether the data have shrunk since then, so that another call would free more.
+  bool can_shrink() const;
   // For a database that is not idle: drops what an idle one would, and moves on to a short segment,
   // so that the next flush releases the current one.
   void leave_long_segments();
@@ -52,6 +62,8 @@ class LogMaintenance {
   void schedule_log_files();
   void make_files();
   Status shorten_log();
+  void watch_free_space();
+  void check_free_space();
 
   const EngineContext& context_;
   Health& health_;
@@ -65,10 +77,13 @@ class LogMaintenance {
   WriteThrottle& throttle_;
   CommitPipeline& commits_;
   const std::function<void()> writes_arrive_;
+  std::atomic<bool> keeps_usual_sizes_{context_.hosting.threads != nullptr};
+  std::atomic<std::size_t> rested_bytes_{0};  // small_log_bytes() at the last rest
 
   Task sync_{tasks_, Lane::kLog, Task::Rearm::kAtStart,
              [this] { write_out(LogWriter::Reach::kStableStorage); }};
   Task files_{tasks_, Lane::kLogFiles, Task::Rearm::kAtStart, [this] { make_files(); }};
+  Task space_check_{tasks_, Lane::kLogFiles, Task::Rearm::kAtStart, [this] { check_free_space(); }};
 };
 
 }  // namespace ashlar

@@ -87,6 +87,7 @@ void Reclaimer::schedule_check() noexcept {
 }
 
 bool Reclaimer::wait_for_space(const std::function<bool()>& gives_up) {
+  if (parts_.health.is_deferred()) return false;  // [ENG-10]
   uint64_t request = 0;
   {
     const Locked lock(mutex_);

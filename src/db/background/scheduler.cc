@@ -44,7 +44,7 @@ Scheduler::Scheduler(const Parts& parts, std::function<void()> merges_ended)
                                                 " found no memory; it will be tried again")) {}
 
 void Scheduler::schedule_flush() {
-  if (context_.options.read_only) return;
+  if (context_.options.read_only || health_.is_deferred()) return;
   throttle_.update_debt();
   {
     const Locked lock(mutex_);

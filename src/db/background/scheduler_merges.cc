@@ -7,7 +7,7 @@
 namespace ashlar {
 
 void Scheduler::schedule_merge() {
-  if (context_.options.read_only) return;
+  if (context_.options.read_only || health_.is_deferred()) return;
   {
     const Locked lock(mutex_);
     if (!ask_for_merge()) return;

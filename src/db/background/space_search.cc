@@ -25,6 +25,7 @@ constexpr std::array kStepsOfSet{SpaceStep::kDropBacklog, SpaceStep::kFlush, Spa
 }  // namespace
 
 bool SpaceSearch::advance(SpaceRequest* request) {
+  if (parts_.health.is_deferred()) return false;  // [ENG-10]
   return request->frees_space ? advance_deletion(request) : advance_set(request);
 }
 

@@ -19,6 +19,7 @@ class SpaceSearch {
   struct Parts {
     const EngineContext& context;
     const Counters& counters;
+    const Health& health;
     TaskRunner& tasks;
     MemoryManager& memory;
     LogRetention& log;

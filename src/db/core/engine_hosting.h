@@ -9,7 +9,7 @@ class SnapshotRegistry;
 struct SharedThreads;
 
 struct EngineHosting {
-  // Must outlive the engine. Null: the engine has threads of its own, from Env::new_executor().
+  // Must outlive the engine. Null: the engine takes its lanes from Env::new_executor().
   SharedThreads* threads = nullptr;
   // Another log makes the commits durable, so the WAL is synced only about once a second. The host
   // calls Engine::sync() before it truncates that log.

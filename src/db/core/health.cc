@@ -21,6 +21,21 @@ Status Health::check_process() const {
                            " was opened by a process that this one was forked from");
 }
 
+void Health::defer_writing(std::function<Status()> start) {
+  start_ = std::move(start);
+  is_restricted_ = true;
+}
+
+Status Health::start_writing() const {
+  if (!is_deferred()) return {};
+  return is_inherited() || has_failed() ? refuse_write() : start_();
+}
+
+Status Health::start_or_refuse() const {
+  ASHLAR_TRY(start_writing());
+  return refuse_write();
+}
+
 Status Health::refuse_write() const {
   ASHLAR_TRY(check_process());
   if (is_read_only_) return Status::read_only(context_.path + " was opened read-only");

@@ -15,6 +15,10 @@ namespace ashlar {
 // A failure is permanent: the database is read-only until it is reopened. A full disk is not: it
 // ends with the next write that succeeds.
 //
+// [ENG-10] While writing is deferred the database has no LogWriter, and its files are as a clean
+//          closing left them. Every path that needs the writer passes writable() or
+//          start_writing() first, without the commit lock or the manifest's.
+//
 // Threads: any.
 class Health {
  public:
@@ -29,9 +33,19 @@ class Health {
   // have held it when the process was forked.
   Status check_process() const;
 
-  // Ok, or kReadOnly with the reason.
+  // [ENG-10] `start` must call end_deferral() if it succeeds. Several threads may call it at once.
+  void defer_writing(std::function<Status()> start);
+  void end_deferral() { is_restricted_.store(false, std::memory_order_release); }
+  bool is_deferred() const {
+    return !is_read_only_ && is_restricted_.load(std::memory_order_acquire);
+  }
+  // Does nothing unless writing is deferred. Errors are those of opening.
+  Status start_writing() const;
+
+  // Ok, kReadOnly with the reason, or an error of start_writing().
   Status writable() const {
-    return is_inherited() || is_read_only_ || has_failed() ? refuse_write() : Status();
+    const bool is_restricted = is_restricted_.load(std::memory_order_acquire);
+    return is_inherited() || is_restricted || has_failed() ? start_or_refuse() : Status();
   }
   [[gnu::cold]] Status refuse_write() const;
   bool has_failed() const { return failed_.load(std::memory_order_acquire); }
@@ -51,6 +65,7 @@ class Health {
   void tell_of_given_up(std::string_view work, const Status& status) const;
 
  private:
+  [[gnu::cold]] Status start_or_refuse() const;
   void note_space_exhausted(const Status& status);
   void tell_if_corruption(const Status& status) const;
 
@@ -58,6 +73,8 @@ class Health {
   const std::function<void()> wake_;
   const unsigned forks_ = watch_forks();
   const bool is_read_only_;
+  std::atomic<bool> is_restricted_{is_read_only_};  // read-only or deferred
+  std::function<Status()> start_;
   std::atomic<bool> failed_{false};  // the log, or the creation: read-only from now on
   std::atomic<bool> out_of_space_{false};
 

@@ -1,7 +1,6 @@
 #include "db/core/task.h"
 
 #include <new>
-#include <system_error>
 #include <utility>
 
 #include "base/best_effort.h"
@@ -89,8 +88,6 @@ void Task::try_schedule(std::chrono::milliseconds delay) noexcept {
   try {
     runner_.enqueue(lane_, delay, [this] { run(); });
   } catch (const std::bad_alloc&) {
-    finish();
-  } catch (const std::system_error&) {  // no thread
     finish();
   }
 }

@@ -34,8 +34,7 @@ class TaskRunner {
 
   TaskRunner(std::unique_ptr<Executor> executor, Hooks hooks);
 
-  // Throws std::bad_alloc after calling Hooks::out_of_memory, and std::system_error if the first
-  // call cannot start the threads.
+  // Throws std::bad_alloc after calling Hooks::out_of_memory.
   void submit(Lane lane, std::chrono::milliseconds delay, std::function<void()> work);
   // Marks every Task as not scheduled, so that the next caller that needs one queues it again.
   void forget_scheduled() noexcept;
@@ -79,7 +78,7 @@ class Task {
 
   // Returns false if it was already scheduled. Throws as TaskRunner::submit() does.
   bool schedule(std::chrono::milliseconds delay = {});
-  // For optional work, which is skipped if there is no memory or thread for it.
+  // For optional work, which is skipped if there is no memory for it.
   void try_schedule(std::chrono::milliseconds delay = {}) noexcept;
 
   // The two steps of schedule(), for a caller that claims under a lock and submits outside it.

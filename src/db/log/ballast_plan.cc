@@ -47,6 +47,10 @@ uint64_t stored_bytes_of(const ReadView& view) {
   return bytes;
 }
 
+bool is_nearly_full(uint64_t room_bytes) {
+  return room_bytes < kNearlyFullBytes;
+}
+
 BallastPlan::BallastPlan(const ReadView& view, std::size_t memtable_bytes) {
   const uint64_t stored = stored_bytes_of(view);
   const uint64_t largest = std::max<uint64_t>(memtable_bytes, largest_purge_bytes(*view.version));

@@ -11,6 +11,9 @@ namespace ashlar {
 // The bytes of the view's SSTables, value files and memtables.
 uint64_t stored_bytes_of(const ReadView& view);
 
+// Whether a disk with so much room keeps full reserves even for the smallest database.
+bool is_nearly_full(uint64_t room_bytes);
+
 struct BallastPlan {
   BallastPlan(const ReadView& view, std::size_t memtable_bytes);
 

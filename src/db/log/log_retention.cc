@@ -113,8 +113,15 @@ Status LogRetention::read(uint64_t from, uint64_t to,
   return last;
 }
 
-Status LogRetention::start(const LogEnd& end, SequenceNumber next_sequence) {
+Status LogRetention::remove_segment(uint64_t number) {
+  Status removed = context_.env.remove(versions_.path_of(FileType::kLog, number));
+  return removed.is(StatusCode::kNotFound) ? Status() : removed;
+}
+
+Status LogRetention::start(const LogEnd& end, SequenceNumber next_sequence,
+                           std::size_t small_bytes) {
   LogOptions log_options;
+  log_options.small_bytes = small_bytes;
   log_options.segment_bytes = pools_.plan.segment_bytes;
   log_options.ring_bytes = pools_.plan.ring_bytes;
   log_options.ballast_bytes = pools_.plan.ballast_bytes;
@@ -127,7 +134,7 @@ Status LogRetention::start(const LogEnd& end, SequenceNumber next_sequence) {
   first.next_sequence = next_sequence;
   for (const uint64_t number : end.leftovers) {
     if (std::ranges::count(end.finished, number, &SegmentInfo::number) > 0) continue;
-    ASHLAR_TRY(context_.env.remove(versions_.path_of(FileType::kLog, number)));
+    ASHLAR_TRY(remove_segment(number));
   }
   set_backlog_limit(context_.options.log_retention);
   if (versions_.has_history()) ASHLAR_TRY(backlog_.load());
@@ -140,7 +147,7 @@ Status LogRetention::start(const LogEnd& end, SequenceNumber next_sequence) {
     while (kept.size() > end.segments.size() && kept[1].start <= from) {
       const std::string path = versions_.path_of(FileType::kLog, kept.front().number);
       ASHLAR_TRY(archive(path));  // [ARCHIVE-1] A crash may have kept it from the archive.
-      ASHLAR_TRY(context_.env.remove(path));
+      ASHLAR_TRY(remove_segment(kept.front().number));
       kept.erase(kept.begin());
     }
     ASHLAR_TRY_ASSIGN(log_,

@@ -52,8 +52,9 @@ class LogRetention {
   Status check_new_archive() const;
   Status open_archive();
   void set_replayed(const Replayed& replayed) { replayed_ = replayed; }
-  // Starts a new generation of the WAL after `end`.
-  Status start(const LogEnd& end, SequenceNumber next_sequence);
+  // Starts a new generation of the WAL after `end`; see LogOptions::small_bytes. After an error it
+  // may be called again.
+  Status start(const LogEnd& end, SequenceNumber next_sequence, std::size_t small_bytes);
   // After the writer was closed: hands the remaining segments to the archive.
   void archive_rest();
 
@@ -61,6 +62,8 @@ class LogRetention {
   LogWriter* writer() const { return log_.get(); }
   const Replayed& replayed() const { return replayed_; }
   bool is_archived() const { return archive_.has_value(); }
+  // Whether segments are kept beyond their flush, for an archive, change feeds or replicas.
+  bool is_kept() const { return !context_.options.log_archive.empty() || versions_.has_history(); }
   // [ARCHIVE-1] Adds a file to the archive, if there is one.
   Status archive(const std::string& path) { return archive_ ? archive_->add(path) : Status(); }
 
@@ -78,6 +81,7 @@ class LogRetention {
   LogStatistics statistics() const;
 
  private:
+  Status remove_segment(uint64_t number);
   LogArchive log_archive() const;  // as it is named in the options
   void archive_finished(const std::vector<SegmentInfo>& segments);
   LogStatistics measure_log() const;

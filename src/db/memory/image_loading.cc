@@ -19,6 +19,18 @@ std::size_t used_by_tables_and_memtables(const MemoryBudget& budget) {
   return budget.used(MemoryUse::kTable) + budget.used(MemoryUse::kMemtable);
 }
 
+// A process may have hundreds of small databases.
+void release_descriptors_if_small(const Version& version) {
+  uint64_t bytes = version.table_bytes();
+  for (const auto& [number, file] : version.value_files) bytes += file->summary.file_bytes;
+  if (bytes >= kSmallDatabaseBytes) return;
+  const auto release = [](const auto& file) {
+    if (file->reader->resident()) file->reader->file().release_descriptor();
+  };
+  std::ranges::for_each(version.all_tables(), release);
+  for (const auto& [number, file] : version.value_files) release(file);
+}
+
 }  // namespace
 
 void MemoryManager::schedule_loading() {
@@ -79,6 +91,7 @@ void MemoryManager::load_images() {
     for (const auto& [number, file] : version->value_files) value_files.push_back(file);
     load_images_of(value_files, uncaches);
   }
+  release_descriptors_if_small(*version);
   awaits_images_.store(false);
   memory_at_loading_ = used_by_tables_and_memtables(pools_.budget);
   update_cache_capacity();

@@ -11,6 +11,9 @@
 
 namespace ashlar {
 
+// A database with fewer bytes keeps smaller files, and fewer of them open.
+inline constexpr uint64_t kSmallDatabaseBytes = uint64_t{2} << 20;
+
 // kInvalidArgument if less than Options::kMinimumMemoryBudget is wanted.
 Status check_memory_budget(std::optional<std::size_t> wanted);
 

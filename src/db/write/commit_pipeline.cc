@@ -342,13 +342,14 @@ CommitPipeline::Placement CommitPipeline::newest() const {
 }
 
 void CommitPipeline::go_first(std::chrono::milliseconds time) {
-  if (log_ == nullptr) return;  // read-only: nobody commits
+  if (!health_.writable().ok()) return;  // nobody commits
   if (time.count() > 0) write_turn_.take(time);
   (void)show(newest());  // whoever writes next is told of an error
 }
 
 bool CommitPipeline::may_stall_writer(std::size_t commit_bytes) const {
-  if (log_ == nullptr || health_.is_inherited() || health_.has_failed()) return true;
+  if (health_.is_deferred() || log_ == nullptr || health_.is_inherited() || health_.has_failed())
+    return true;
   if (health_.is_out_of_space() || throttle_.is_active() || write_turn_.is_taken()) return true;
   if (views_.immutable_count() >= kMaximumImmutableMemtables) return true;
   const std::unique_lock lock(mutex_, std::try_to_lock);

@@ -13,8 +13,9 @@ namespace ashlar {
 // would cost more than the commit, so one check of the lock is valid for a short time.
 //
 // [ENG-9] That time is shorter than a process needs from locking a folder to reading its WAL, since
-//         it writes and syncs a manifest and CURRENT in between. So the next writer replays every
-//         commit that was in the WAL before a successful check().
+//         it writes and syncs a manifest and CURRENT in between, unless it finds no ring and so
+//         no writer. So the next writer replays every commit that was in the WAL before a
+//         successful check().
 //
 // Threads: any, except for watch().
 class LockLease {

@@ -99,6 +99,11 @@ class OneOfManyFile final : public File, private DescriptorPlace {
     const Use use(*this);
     return use.file() != nullptr && bypass_->is_uncached(offset, bytes);
   }
+  void release_descriptor() const override {
+    // Closing changes no result of a read.
+    auto& self = const_cast<OneOfManyFile&>(*this);
+    if (self.close_if_unused()) self.leave();
+  }
   const std::string& path() const override { return path_; }
 
  private:

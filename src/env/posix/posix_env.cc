@@ -28,7 +28,7 @@
 #include "env/posix/posix_open.h"
 #include "env/posix/posix_temporary_file.h"
 #include "env/posix/system_memory.h"
-#include "env/posix/thread_executor.h"
+#include "env/shared_threads.h"
 
 namespace ashlar {
 namespace {
@@ -103,7 +103,7 @@ class PosixEnv final : public Env {
   uint64_t monotonic_ns() override { return now_ns(CLOCK_MONOTONIC); }
   void sleep(std::chrono::microseconds duration) override { std::this_thread::sleep_for(duration); }
   uint64_t random() override;
-  std::unique_ptr<Executor> new_executor() override { return std::make_unique<ThreadExecutor>(); }
+  std::unique_ptr<Executor> new_executor() override { return new_process_executor(); }
 };
 
 uint64_t PosixEnv::volume_bytes(const std::string& folder) {

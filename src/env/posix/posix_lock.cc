@@ -292,6 +292,8 @@ Result<std::unique_ptr<FileLock>> lock_posix_file(const std::string& path) {
     struct stat state{};
     if (fstat(descriptor, &state) != 0 || state.st_nlink == 0) continue;
     HeldLocks::instance().describe(descriptor, {path, state.st_dev, state.st_ino});
+    // An opening that defers its writing keeps the CURRENT that it finds.
+    if (is_database_lock(path)) note_new_name(join_path(parent_folder(path), kClaimedName));
     return std::unique_ptr<FileLock>(std::move(lock));
   }
 }

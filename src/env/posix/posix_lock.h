@@ -14,7 +14,7 @@ namespace ashlar {
 // with the process that took it, whatever its children do.
 //
 // Anybody can remove a lock file. So a database's writer also locks the CURRENT that it has
-// written, which keeps others out, and proves that none has opened the database since.
+// found or written, which keeps others out, and proves that none has written there since.
 Result<std::unique_ptr<FileLock>> lock_posix_file(const std::string& path);
 
 // Whether this process holds the lock of a file in that folder, by the same spelling.

@@ -1,4 +1,4 @@
-#include "env/posix/thread_executor.h"
+#include "env/shared_threads.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,10 @@
 #include <atomic>
 #include <ctime>
 #include <memory>
+#include <thread>
 #include <vector>
+
+#include "env/env.h"
 
 namespace ashlar {
 namespace {
@@ -33,97 +36,97 @@ struct Board {
   }
 };
 
-TEST(ThreadExecutor, LaneRunsItsTasksInTheOrderSubmitted) {
+TEST(ProcessExecutor, LaneRunsItsTasksInTheOrderSubmitted) {
   Board board;
-  ThreadExecutor executor;
+  const auto executor = new_process_executor();
   std::vector<int> expected;
   for (int i = 0; i < 200; ++i) {
-    executor.submit(Lane::kFlush, [&board, i] { board.add(i); });
+    executor->submit(Lane::kFlush, [&board, i] { board.add(i); });
     expected.push_back(i);
   }
-  board.wait_for(&executor, expected.size());
+  board.wait_for(executor.get(), expected.size());
   EXPECT_EQ(board.notes, expected);
 }
 
-TEST(ThreadExecutor, LanesRunSideBySide) {
+TEST(ProcessExecutor, LanesRunSideBySide) {
   Board board;
-  ThreadExecutor executor;
+  const auto executor = new_process_executor();
   // Each waits for the other, which would never end on one thread.
-  executor.submit(Lane::kFlush, [&] {
-    board.wait_for(&executor, 1);
+  executor->submit(Lane::kFlush, [&] {
+    board.wait_for(executor.get(), 1);
     board.add(2);
   });
-  executor.submit(Lane::kCompaction, [&] {
+  executor->submit(Lane::kCompaction, [&] {
     board.add(1);
-    board.wait_for(&executor, 2);
+    board.wait_for(executor.get(), 2);
     board.add(3);
   });
-  board.wait_for(&executor, 3);
+  board.wait_for(executor.get(), 3);
   EXPECT_THAT(board.notes, ElementsAre(1, 2, 3));
 }
 
-TEST(ThreadExecutor, DelayedTaskRunsNotBeforeItsTimeAndHoldsNobodyUp) {
+TEST(ProcessExecutor, DelayedTaskRunsNotBeforeItsTimeAndHoldsNobodyUp) {
   Board board;
-  ThreadExecutor executor;
+  const auto executor = new_process_executor();
   const auto begin = std::chrono::steady_clock::now();
-  executor.submit_after(Lane::kLog, 60ms, [&] { board.add(2); });
-  executor.submit_after(Lane::kLog, 30ms, [&] { board.add(1); });
-  executor.submit(Lane::kLog, [&] { board.add(0); });
-  board.wait_for(&executor, 1);
-  board.wait_for(&executor, 3);
+  executor->submit_after(Lane::kLog, 60ms, [&] { board.add(2); });
+  executor->submit_after(Lane::kLog, 30ms, [&] { board.add(1); });
+  executor->submit(Lane::kLog, [&] { board.add(0); });
+  board.wait_for(executor.get(), 1);
+  board.wait_for(executor.get(), 3);
   EXPECT_GE(std::chrono::steady_clock::now() - begin, 60ms);
   EXPECT_THAT(board.notes, ElementsAre(0, 1, 2));
 }
 
-TEST(ThreadExecutor, StopDropsWhatHasNotBegunAndWaitsForWhatHas) {
+TEST(ProcessExecutor, StopDropsWhatHasNotBegunAndWaitsForWhatHas) {
   Board board;
   std::atomic<bool> done = false;
   const auto held = std::make_shared<int>(0);
-  ThreadExecutor executor;
-  executor.submit(Lane::kFlush, [&] {
+  const auto executor = new_process_executor();
+  executor->submit(Lane::kFlush, [&] {
     board.add(1);
     std::this_thread::sleep_for(30ms);
     done = true;
   });
-  executor.submit(Lane::kFlush, [&board, held] { board.add(2); });
-  executor.submit_after(Lane::kLog, 1h, [&board, held] { board.add(3); });
-  board.wait_for(&executor, 1);
-  executor.stop();
+  executor->submit(Lane::kFlush, [&board, held] { board.add(2); });
+  executor->submit_after(Lane::kLog, 1h, [&board, held] { board.add(3); });
+  board.wait_for(executor.get(), 1);
+  executor->stop();
   EXPECT_TRUE(done);
   EXPECT_EQ(held.use_count(), 1);  // dropped tasks let go of what they held
-  executor.submit(Lane::kFlush, [&] { board.add(4); });
-  executor.submit_after(Lane::kFlush, 0ms, [&] { board.add(5); });
-  executor.stop();
+  executor->submit(Lane::kFlush, [&] { board.add(4); });
+  executor->submit_after(Lane::kFlush, 0ms, [&] { board.add(5); });
+  executor->stop();
   EXPECT_THAT(board.notes, ElementsAre(1));
 }
 
-TEST(ThreadExecutor, MergesGiveWayToTheApplicationButNotWhatWritersWaitFor) {
+TEST(ProcessExecutor, MergesGiveWayToTheApplicationButNotWhatWritersWaitFor) {
   Board board;
-  ThreadExecutor executor;
+  const auto executor = new_process_executor();
   const int own = getpriority(PRIO_PROCESS, 0);
   const auto note = [&board, own] { board.add(getpriority(PRIO_PROCESS, 0) - own); };
-  executor.submit(Lane::kMaintenance, [&] {
+  executor->submit(Lane::kMaintenance, [&] {
     note();
-    executor.submit(Lane::kFlush, [&] {
+    executor->submit(Lane::kFlush, [&] {
       note();
-      executor.submit(Lane::kLog, [&] {
+      executor->submit(Lane::kLog, [&] {
         note();
-        executor.submit(Lane::kCompaction, note);
+        executor->submit(Lane::kCompaction, note);
       });
     });
   });
-  board.wait_for(&executor, 4);
+  board.wait_for(executor.get(), 4);
   constexpr int kLowest = 19;
   const int more = std::min(5, kLowest - own);
   EXPECT_THAT(board.notes, ElementsAre(more, 0, 0, more));
 }
 
-TEST(ThreadExecutor, IdleLanesUseNoProcessor) {
+TEST(ProcessExecutor, IdleLanesUseNoProcessor) {
   Board board;
-  ThreadExecutor executor;
-  executor.submit(Lane::kLog, [&] { board.add(1); });
-  executor.submit_after(Lane::kMaintenance, 1h, [] {});
-  board.wait_for(&executor, 1);
+  const auto executor = new_process_executor();
+  executor->submit(Lane::kLog, [&] { board.add(1); });
+  executor->submit_after(Lane::kMaintenance, 1h, [] {});
+  board.wait_for(executor.get(), 1);
   const std::clock_t before = std::clock();
   std::this_thread::sleep_for(100ms);
   EXPECT_LT(std::clock() - before, CLOCKS_PER_SEC / 20);
