@@ -1,10 +1,13 @@
 #include "connect/folder_watch.h"
 
+#include <algorithm>
 #include <exception>
 #include <utility>
 
 #include "base/background_thread.h"
 #include "base/best_effort.h"
+#include "env/process_wide.h"
+#include "env/shared_threads.h"
 
 namespace ashlar::sharing {
 
@@ -16,28 +19,42 @@ std::thread try_start_thread(std::function<void()> body) {
   }
 }
 
-FolderWatch::FolderWatch(std::function<bool()> look)
-    : thread_(try_start_thread([this, own = std::move(look)] {
-        bool is_done = false;
-        do {
-          best_effort([&] { is_done = own(); });
-        } while (!is_done && pause());
-      })) {}
+struct FolderWatch::Pool {
+  const std::shared_ptr<SharedThreads> threads = process_threads();
+  WorkerPool workers{&threads->timers, {.thread_name = "ashlar-watch"}};
+};
 
-FolderWatch::~FolderWatch() {
-  {
-    const Locked lock(mutex_);
-    is_stopped_ = true;
-  }
-  stopped_.notify_one();
-  if (thread_.joinable()) thread_.join();
+FolderWatch::FolderWatch(std::function<Next()> look)
+    : pool_(process_wide<Pool>()),
+      look_(std::move(look)),
+      queue_(&pool_->workers),
+      timer_(&pool_->threads->timers, [this] {
+        if (!best_effort([this] { queue_.submit([this] { run(); }); })) schedule(Next::kSoon);
+      }) {
+  schedule(Next::kUsual);
 }
 
-bool FolderWatch::pause() {
-  constexpr std::chrono::milliseconds kInterval{50};
-  UniqueLock lock(mutex_);
-  if (!is_stopped_) stopped_.wait_for(lock.native(), kInterval);
-  return !is_stopped_;
+FolderWatch::~FolderWatch() {
+  timer_.stop();
+  queue_.stop();
+}
+
+void FolderWatch::run() {
+  Next next = Next::kSoon;
+  best_effort([&] { next = look_(); });
+  if (next != Next::kNever) schedule(next);
+}
+
+// All watches are due at the same moments, so that one wake-up serves them all.
+void FolderWatch::schedule(Next next) {
+  constexpr std::chrono::milliseconds kMinimumInterval{50};
+  constexpr long kWatchesPerInterval = 20;
+  constexpr long kMaximumIntervals = 20;
+  const long watches = next == Next::kSoon ? 1 : pool_.use_count();
+  const auto interval =
+      kMinimumInterval * std::clamp(watches / kWatchesPerInterval, 1L, kMaximumIntervals);
+  const auto now = Timer::Clock::now();
+  timer_.set(now + interval - now.time_since_epoch() % interval);
 }
 
 }  // namespace ashlar::sharing

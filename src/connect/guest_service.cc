@@ -1,7 +1,5 @@
 #include "connect/guest_service.h"
 
-#include <poll.h>
-#include <sys/eventfd.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 
@@ -10,7 +8,6 @@
 #include <utility>
 
 #include "base/best_effort.h"
-#include "connect/folder_watch.h"
 #include "connect/saved_rows.h"
 #include "env/posix/posix_env.h"
 #include "env/posix/posix_lock.h"
@@ -96,34 +93,52 @@ class GuestService::Connection {
 };
 
 GuestService::GuestService(Database& database, ReceiptStore& receipts,
-                           std::shared_ptr<Rendezvous> place, PrivateDescriptor listener)
-    : database_(database),
-      receipts_(receipts),
-      place_(std::move(place)),
-      listener_(std::make_unique<PrivateDescriptor>(std::move(listener))),
-      stop_event_([] { return ::eventfd(0, EFD_CLOEXEC); }) {}
+                           std::shared_ptr<Rendezvous> place)
+    : database_(database), receipts_(receipts), place_(std::move(place)) {}
 
 Result<std::unique_ptr<GuestService>> GuestService::start(Database& database,
                                                           ReceiptStore& receipts,
                                                           std::shared_ptr<Rendezvous> place) {
   SavedRows::remove_orphans(*place);
-  ASHLAR_TRY_ASSIGN(PrivateDescriptor listener, place->listen());
-  std::unique_ptr<GuestService> service(
-      new GuestService(database, receipts, std::move(place), std::move(listener)));
-  if (service->stop_event_.is_open()) {
-    service->acceptor_ = try_start_thread([self = service.get()] { self->accept_until_stopped(); });
-  }
-  if (service->acceptor_.joinable()) return service;
-  return Status::busy("the process has no thread or file descriptor left");
+  std::unique_ptr<GuestService> service(new GuestService(database, receipts, std::move(place)));
+  ASHLAR_TRY(service->listen());
+  service->release_acceptor();
+  service->files_watch_.emplace([self = service.get()] {
+    if (self->lacks_acceptor_ || !self->has_files()) self->wake_acceptor();
+    return FolderWatch::Next::kUsual;
+  });
+  return service;
+}
+
+// Until now listen() had the acceptor's fields, and a guest may have come meanwhile.
+void GuestService::release_acceptor() {
+  UniqueLock lock(acceptor_mutex_);
+  is_acceptor_running_ = false;
+  if (!is_acceptor_wanted_) return;
+  lock.unlock();
+  wake_acceptor();
+}
+
+Status GuestService::listen() {
+  ASHLAR_TRY_ASSIGN(PrivateDescriptor socket, place_->listen());
+  listener_watch_.reset();
+  listener_ = std::make_unique<PrivateDescriptor>(std::move(socket));
+  ASHLAR_TRY_ASSIGN(listener_watch_,
+                    ListenerWatch::start(listener_->get(), [this] { wake_acceptor(); }));
+  return {};
 }
 
 // NOLINTNEXTLINE(bugprone-exception-escape): the variant of a saved page always has a value
 GuestService::~GuestService() {
-  if (acceptor_.joinable()) {
-    end_connections();
-    ::eventfd_write(stop_event_.get(), 1);
-    acceptor_.join();
+  end_connections();
+  files_watch_.reset();
+  {
+    const Locked lock(acceptor_mutex_);
+    is_acceptor_stopped_ = true;
   }
+  acceptor_woken_.notify_one();
+  if (acceptor_.joinable()) acceptor_.join();
+  listener_watch_.reset();
   best_effort([this] {
     if (state_of_lock_in(place_->folder()) != LockState::kLost)
       place_->remove_socket();  // [SHARE-1]
@@ -185,46 +200,70 @@ void GuestService::end_connections() {
   changed_.wait(lock.native(), have_ended);
 }
 
-void GuestService::accept_until_stopped() {
-  for (bool can_accept = true;;) {
-    best_effort([this] { mend_files(); });
-    pollfd watched[] = {{stop_event_.get(), POLLIN, 0}, {listener_->get(), POLLIN, 0}};
-    const auto interval = tend_connections() ? kHeartbeatInterval : kMendingDelay;
-    ::poll(watched, can_accept ? 2 : 1, static_cast<int>(interval.count()));
-    if (watched[0].revents != 0) return;
-    can_accept = watched[1].revents == 0;
-    if (!can_accept) best_effort([&] { can_accept = accept_one(); });
-  }
+void GuestService::wake_acceptor() {
+  const Locked lock(acceptor_mutex_);
+  is_acceptor_wanted_ = true;
+  acceptor_woken_.notify_one();
+  if (is_acceptor_running_ || is_acceptor_stopped_) return;
+  if (acceptor_.joinable()) acceptor_.join();
+  acceptor_ = try_start_thread([this] { accept_until_idle(); });
+  is_acceptor_running_ = acceptor_.joinable();
+  lacks_acceptor_ = !is_acceptor_running_;
 }
 
-void GuestService::mend_files() {
+void GuestService::accept_until_idle() {
+  UniqueLock lock(acceptor_mutex_);
+  while (!is_acceptor_stopped_) {
+    is_acceptor_wanted_ = false;
+    lock.unlock();
+    bool is_idle = false;
+    best_effort([&] {
+      const bool has_accepted = accept_all();
+      is_idle = mend_files() && has_accepted;
+    });
+    is_idle = !tend_connections() && is_idle;
+    lock.lock();
+    if (is_acceptor_wanted_ || is_acceptor_stopped_) continue;
+    if (is_idle) break;
+    acceptor_woken_.wait_for(lock.native(), kHeartbeatInterval);
+  }
+  is_acceptor_running_ = false;
+}
+
+bool GuestService::has_files() const {
+  return place_->has(kSocketName) && place_->has(kLockFileName);
+}
+
+// Returns whether there was nothing to mend.
+bool GuestService::mend_files() {
   const auto now = std::chrono::steady_clock::now();
-  const bool has_socket = place_->has(kSocketName);
-  const bool is_whole = has_socket && place_->has(kLockFileName);
+  const bool is_whole = listener_watch_ != nullptr && has_files();
   missing_since_ =
       is_whole ? std::chrono::steady_clock::time_point::max() : std::min(missing_since_, now);
-  if (now - kMendingDelay < missing_since_ || !place_->has(kCurrentFileName)) return;
+  if (now - kMendingDelay < missing_since_ || !place_->has(kCurrentFileName)) return is_whole;
   restore_lock_in(place_->folder());
-  if (has_socket || state_of_lock_in(place_->folder()) != LockState::kIntact) return;  // [SHARE-1]
-  if (auto listener = place_->listen(); listener.ok())
-    listener_ = std::make_unique<PrivateDescriptor>(*std::move(listener));
+  const bool has_socket = listener_watch_ != nullptr && place_->has(kSocketName);
+  if (!has_socket && state_of_lock_in(place_->folder()) == LockState::kIntact)  // [SHARE-1]
+    static_cast<void>(listen().ok());
+  return false;
 }
 
 // False if descriptors or threads have run out.
-bool GuestService::accept_one() {
-  PrivateDescriptor socket(
-      [this] { return ::accept4(listener_->get(), nullptr, nullptr, SOCK_CLOEXEC); });
-  if (!socket.is_open()) return errno == EAGAIN;
-  const Locked lock(mutex_);
-  if (phase_ == Phase::kStopping) return true;
-  Connection& connection = connections_.emplace_back(std::move(socket));
-  connection.thread = try_start_thread([this, &connection] { serve(connection); });
-  if (!connection.thread.joinable()) {
-    connections_.pop_back();
-    return false;
+bool GuestService::accept_all() {
+  while (true) {
+    PrivateDescriptor socket(
+        [this] { return ::accept4(listener_->get(), nullptr, nullptr, SOCK_CLOEXEC); });
+    if (!socket.is_open()) return errno == EAGAIN;
+    const Locked lock(mutex_);
+    if (phase_ == Phase::kStopping) continue;
+    Connection& connection = connections_.emplace_back(std::move(socket));
+    connection.thread = try_start_thread([this, &connection] { serve(connection); });
+    if (!connection.thread.joinable()) {
+      connections_.pop_back();
+      return false;
+    }
+    ++running_threads_;
   }
-  ++running_threads_;
-  return true;
 }
 
 // Returns whether any connection is left.

@@ -6,8 +6,11 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <thread>
 
+#include "connect/folder_watch.h"
+#include "connect/listener_watch.h"
 #include "connect/rendezvous.h"
 #include "connect/session.h"
 
@@ -17,7 +20,8 @@ namespace ashlar::sharing {
 // call from a stopped process. Each connection has a thread of its own. None of them runs the
 // application's code, except for its logger and listener.
 //
-// The first thread also closes idle connections, and replaces a removed socket or lock file.
+// The first thread also closes idle connections, and replaces a removed socket or lock file. It
+// exists only while it has such work, and the process's watches start it.
 //
 // Ownership: the database and the receipts must outlive it.
 // Threads:   one constructs and destroys it.
@@ -38,14 +42,17 @@ class GuestService {
   };
   class Connection;
 
-  GuestService(Database& database, ReceiptStore& receipts, std::shared_ptr<Rendezvous> place,
-               PrivateDescriptor listener);
+  GuestService(Database& database, ReceiptStore& receipts, std::shared_ptr<Rendezvous> place);
 
-  void accept_until_stopped();
-  bool accept_one();
+  Status listen();
+  void release_acceptor();
+  void wake_acceptor();
+  void accept_until_idle();
+  bool accept_all();
+  bool has_files() const;
   bool tend_connections();
   void close_idle_connections() ASHLAR_REQUIRES(mutex_);
-  void mend_files();
+  bool mend_files();
   bool has_room(const Call& call);
   void save_cursors(std::chrono::seconds time);
   void serve(Connection& connection);
@@ -58,11 +65,11 @@ class GuestService {
   Database& database_;
   ReceiptStore& receipts_;
   const std::shared_ptr<Rendezvous> place_;
-  // These two belong to the accepting thread.
+  // These three belong to the accepting thread.
   std::unique_ptr<PrivateDescriptor> listener_;
+  std::unique_ptr<ListenerWatch> listener_watch_;
   std::chrono::steady_clock::time_point missing_since_ =
       std::chrono::steady_clock::time_point::max();
-  const PrivateDescriptor stop_event_;
   std::atomic<bool> is_ending_{false};
   std::atomic<Phase> phase_{Phase::kServing};  // changed under the mutex
 
@@ -73,7 +80,16 @@ class GuestService {
   int running_calls_ ASHLAR_GUARDED_BY(mutex_) = 0;
   int running_page_calls_ ASHLAR_GUARDED_BY(mutex_) = 0;  // a part of those
   int running_threads_ ASHLAR_GUARDED_BY(mutex_) = 0;
-  std::thread acceptor_;
+
+  // Never held during a call or a file operation, since the process's watches wait for it.
+  Mutex acceptor_mutex_;
+  std::condition_variable acceptor_woken_;
+  bool is_acceptor_wanted_ ASHLAR_GUARDED_BY(acceptor_mutex_) = false;
+  bool is_acceptor_running_ ASHLAR_GUARDED_BY(acceptor_mutex_) = true;  // see start()
+  bool is_acceptor_stopped_ ASHLAR_GUARDED_BY(acceptor_mutex_) = false;
+  std::thread acceptor_;                     // replaced under that mutex
+  std::atomic<bool> lacks_acceptor_{false};  // it is wanted, but could not be started
+  std::optional<FolderWatch> files_watch_;
 };
 
 }  // namespace ashlar::sharing

@@ -13,7 +13,7 @@ OnDemandService::OnDemandService(Database& database)
   place_->set(Rendezvous::Mark::kServing, true);
   watch_.emplace([this] {
     if (place_->is_set_by_another(Rendezvous::Mark::kConnected)) serve();
-    return is_wanted_.load();
+    return is_wanted_ ? FolderWatch::Next::kNever : FolderWatch::Next::kUsual;
   });
 }
 

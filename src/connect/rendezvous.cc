@@ -7,10 +7,13 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <fstream>
+#include <vector>
 
 #include "base/hash.h"
+#include "base/mutex.h"
 #include "env/env.h"
 #include "env/posix/posix_error.h"
 #include "remote/endpoint.h"
@@ -46,10 +49,35 @@ bool copy_access_list(const std::string& from, const std::string& to) {
 
 }  // namespace
 
+// The kernel knows one owner for all locks of a descriptor, so the views' marks are told apart
+// here.
+struct Rendezvous::OpenFolder {
+  explicit OpenFolder(PrivateDescriptor opened) : descriptor(std::move(opened)) {}
+
+  bool has_mark_of_another(const Rendezvous* view, Mark mark) const ASHLAR_REQUIRES(mutex) {
+    return std::ranges::any_of(
+        marks, [&](const auto& each) { return each.first != view && each.second == mark; });
+  }
+
+  const PrivateDescriptor descriptor;
+  Mutex mutex;
+  std::vector<std::pair<const Rendezvous*, Mark>> marks ASHLAR_GUARDED_BY(mutex);
+};
+
+Rendezvous::Rendezvous(std::string folder, std::shared_ptr<OpenFolder> open)
+    : folder_(std::move(folder)), open_(std::move(open)), descriptor_(open_->descriptor) {}
+
+std::shared_ptr<Rendezvous> Rendezvous::with_own_marks(std::string folder) const {
+  return std::shared_ptr<Rendezvous>(new Rendezvous(std::move(folder), open_));
+}
+
 Result<std::shared_ptr<Rendezvous>> Rendezvous::open(const std::string& folder) {
   PrivateDescriptor descriptor(
       [&] { return ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); });
-  if (descriptor.is_open()) return std::make_shared<Rendezvous>(folder, std::move(descriptor));
+  if (descriptor.is_open()) {
+    auto opened = std::make_shared<OpenFolder>(std::move(descriptor));
+    return std::shared_ptr<Rendezvous>(new Rendezvous(folder, std::move(opened)));
+  }
   return errno == ENOENT ? Status::not_found("no database in " + folder)
                          : posix_error("open", folder, errno);
 }
@@ -79,17 +107,26 @@ bool Rendezvous::has(std::string_view name) const {
 }
 
 void Rendezvous::set(Mark mark, bool is_set) const {
+  const Locked guard(open_->mutex);
+  std::erase(open_->marks, std::pair(this, mark));
+  if (is_set) open_->marks.emplace_back(this, mark);
+  if (open_->has_mark_of_another(this, mark)) return;
   struct flock lock = lock_of(mark, is_set ? F_RDLCK : F_UNLCK);
   ::fcntl(descriptor_.get(), F_OFD_SETLK, &lock);
 }
 
 void Rendezvous::clear_marks() const {
-  struct flock all{};
-  all.l_type = F_UNLCK;
-  ::fcntl(descriptor_.get(), F_OFD_SETLK, &all);
+  const Locked guard(open_->mutex);
+  for (const auto& [view, mark] : open_->marks) {
+    if (view != this || open_->has_mark_of_another(this, mark)) continue;
+    struct flock lock = lock_of(mark, F_UNLCK);
+    ::fcntl(descriptor_.get(), F_OFD_SETLK, &lock);
+  }
+  std::erase_if(open_->marks, [this](const auto& each) { return each.first == this; });
 }
 
 bool Rendezvous::is_set_by_another(Mark mark) const {
+  if (const Locked guard(open_->mutex); open_->has_mark_of_another(this, mark)) return true;
   struct flock lock = lock_of(mark, F_WRLCK);
   return ::fcntl(descriptor_.get(), F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }

@@ -45,8 +45,10 @@ class Rendezvous {
   using Identity = std::pair<uint64_t, uint64_t>;
 
   static Result<std::shared_ptr<Rendezvous>> open(const std::string& folder);
-  Rendezvous(std::string folder, PrivateDescriptor descriptor)
-      : folder_(std::move(folder)), descriptor_(std::move(descriptor)) {}
+  // Another view of the same folder, spelled `folder`. It shares the descriptor, but has marks of
+  // its own, as if it had been opened by itself.
+  std::shared_ptr<Rendezvous> with_own_marks(std::string folder) const;
+  ~Rendezvous() { clear_marks(); }
 
   const std::string& folder() const { return folder_; }
   Identity identity() const;
@@ -68,11 +70,16 @@ class Rendezvous {
   std::string holder_id() const;
 
  private:
+  struct OpenFolder;
+
+  Rendezvous(std::string folder, std::shared_ptr<OpenFolder> open);
+
   sockaddr_un address(const char* name) const;
   bool copy_permissions(const char* name) const;
 
   const std::string folder_;
-  const PrivateDescriptor descriptor_;
+  const std::shared_ptr<OpenFolder> open_;
+  const PrivateDescriptor& descriptor_;
 };
 
 // Whether any process has the folder open through connect().

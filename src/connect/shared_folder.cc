@@ -125,7 +125,7 @@ Result<SharedFolder::Route> SharedFolder::take_over(bool creates) {
   options.lock_wait = {};
   is_opening_ = true;
   rpc::DirectGate* const gate = gate_->is_empty() ? gate_.get() : nullptr;
-  ASHLAR_TRY_ASSIGN(auto tenure, Tenure::start(folder_, options, yields_, gate));
+  ASHLAR_TRY_ASSIGN(auto tenure, Tenure::start(*place_, options, yields_, gate));
   std::erase_if(tenures_, [this](const std::unique_ptr<Tenure>& earlier) {
     if (!earlier->has_ended()) return false;
     close_tenure(*earlier);

@@ -7,13 +7,15 @@
 
 namespace ashlar::sharing {
 
-Result<std::unique_ptr<Tenure>> Tenure::start(const std::string& folder, const Options& options,
-                                              bool yields, rpc::DirectGate* gate) {
+Result<std::unique_ptr<Tenure>> Tenure::start(const Rendezvous& handle_place,
+                                              const Options& options, bool yields,
+                                              rpc::DirectGate* gate) {
+  const std::string& folder = handle_place.folder();
   // An engine of this process that has lost its lock is kept from its files by the spelling of
   // their path. Another spelling leaves that in force.
   std::string spelling = folder;
   while (state_of_lock_in(spelling) == LockState::kLost) spelling += "/.";
-  ASHLAR_TRY_ASSIGN(const auto place, Rendezvous::open(spelling));
+  const auto place = handle_place.with_own_marks(spelling);
   const bool is_servers = role_of_folder(folder) != FolderRole::kNone;
   const auto promise = is_servers ? Rendezvous::Mark::kStandIn : Rendezvous::Mark::kHost;
   place->set(promise, true);
@@ -51,13 +53,14 @@ bool Tenure::must_end() const {
          (yields_ && place_->is_set_by_another(Rendezvous::Mark::kWanted)) || has_lost_lock();
 }
 
-bool Tenure::try_to_end() {
+FolderWatch::Next Tenure::try_to_end() {
+  using enum FolderWatch::Next;
   constexpr int kAttemptsWorthWaitingFor = 10;
-  if (attempts_to_end_ == 0 && !must_end()) return false;
+  if (attempts_to_end_ == 0 && !must_end()) return kUsual;
   if (attempts_to_end_ == 0 && gate_ != nullptr) gate_->shut();
   if (gate_ == nullptr || gate_->is_empty()) {  // [SHARE-7]
     release_folder();
-    return true;
+    return kNever;
   }
   if (!has_given_way_ && has_lost_lock()) {
     holder_->stop_serving();
@@ -66,7 +69,7 @@ bool Tenure::try_to_end() {
   }
   if (++attempts_to_end_ == kAttemptsWorthWaitingFor)
     place_->set(Rendezvous::Mark::kYielding, false);
-  return false;
+  return kSoon;
 }
 
 void Tenure::release_folder() {

@@ -26,8 +26,9 @@ namespace ashlar::sharing {
 class Tenure {
  public:
   // Errors are those of Database::open(). `gate` is null if an earlier tenure still uses it.
-  static Result<std::unique_ptr<Tenure>> start(const std::string& folder, const Options& options,
-                                               bool yields, rpc::DirectGate* gate);
+  static Result<std::unique_ptr<Tenure>> start(const Rendezvous& handle_place,
+                                               const Options& options, bool yields,
+                                               rpc::DirectGate* gate);
   Tenure(std::shared_ptr<Rendezvous> place, std::shared_ptr<Holder> holder, bool yields,
          rpc::DirectGate* gate);
 
@@ -41,7 +42,7 @@ class Tenure {
  private:
   bool has_lost_lock() const;
   bool must_end() const;
-  bool try_to_end();
+  FolderWatch::Next try_to_end();
   void release_folder();
 
   const bool yields_;

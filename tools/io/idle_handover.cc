@@ -22,7 +22,8 @@ void IdleHandover::EndUse::operator()(IdleHandover* owner) const {
 void IdleHandover::watch(const std::string& folder) {
   stop();
   place_ = sharing::Rendezvous::open(folder).value_or(nullptr);
-  if (place_ != nullptr) watch_.emplace([this] { return try_to_hand_over(); });
+  using enum sharing::FolderWatch::Next;
+  if (place_ != nullptr) watch_.emplace([this] { return try_to_hand_over() ? kNever : kUsual; });
 }
 
 void IdleHandover::stop() {
