@@ -64,6 +64,11 @@ if(KV_sqlite_INC AND KV_sqlite_LIB)
     documents/sqlite_store.cc)
   target_compile_options(docbench PRIVATE -Wall -Wextra)
   target_link_libraries(docbench PRIVATE ashlar ${KV_sqlite_LIB})
+
+  # smallbench: what small databases cost, beside SQLite.
+  add_executable(smallbench small.cc)
+  target_compile_options(smallbench PRIVATE -Wall -Wextra)
+  target_link_libraries(smallbench PRIVATE ashlar ${KV_sqlite_LIB})
 endif()
 
 # txbench: transactions beside the plain calls.
