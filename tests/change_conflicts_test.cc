@@ -6,12 +6,14 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <tuple>
 
 #include "api/database_internals.h"
 #include "ashlar/database.h"
 #include "db/engine.h"
 #include "env/sim/sim_env.h"
 #include "support/expect.h"
+#include "txn/transaction_state.h"
 
 namespace ashlar::change_conflicts_test {
 namespace {
@@ -124,6 +126,25 @@ TEST_F(ChangeConflicts, AWriteConflictsIfItsKeyMatchesBeforeOrAfter) {
       EXPECT_EQ(commit_after(write), StatusCode::kConflict) << name;
     for (const auto& [name, write] : harmless)
       EXPECT_EQ(commit_after(write), StatusCode::kOk) << name;
+  }
+}
+
+// A server validates flushed commits ahead, and then the uncommitted writes of its batch.
+TEST_F(ChangeConflicts, TheFilterAlsoHoldsInAServersBatch) {
+  for (const bool is_flushed : {false, true}) {
+    for (const auto& [key, value, code] : {std::tuple("job:2000", kReady, StatusCode::kOk),
+                                           {"job:2000", kDone, StatusCode::kConflict},
+                                           {"job:1000", kReady, StatusCode::kConflict}}) {
+      reset_jobs();
+      Transaction tx = database_->begin();
+      ASSERT_OK(tx.delete_where("job:", kIsDone, {.skip = 1}));
+      Transaction batch = database_->begin();
+      ASSERT_OK(is_flushed ? database_->set(key, value) : batch.set(key, value));
+      ASSERT_OK(database_->compact());
+      TransactionState& state = *DatabaseInternals::state(tx);
+      EXPECT_OK(state.validate_flushed());
+      EXPECT_EQ(state.join(DatabaseInternals::state(batch).get()).code(), code) << key << value;
+    }
   }
 }
 

@@ -56,6 +56,10 @@ Status check_range_unwritten(const WriteSet& writes, std::string_view from, std:
   return key ? conflict_on(*key) : Status();
 }
 
+bool ReadRange::is_filtered() const {
+  return touched && filter != nullptr && !is_system_key(from);
+}
+
 inline bool ReadSet::contains(const Key& key) const {
   return many_keys_ ? many_keys_->contains(key) : std::ranges::find(keys_, key) != keys_.end();
 }
@@ -88,16 +92,16 @@ void ReadSet::widen_to(std::string_view key) {
   range->touched = true;
 }
 
-KeyRanges ReadSet::joined_ranges() const {
+KeyRanges ReadSet::joined_ranges(bool includes_filtered) const {
   KeyRanges joined;
   for (const auto& range : ranges_) {
-    if (range->touched) joined.add(range->from, range->to);
+    if (range->touched && (includes_filtered || !range->is_filtered()))
+      joined.add(range->from, range->to);
   }
   return joined;
 }
 
-Status ReadSet::validate(const LatestState& latest, SequenceNumber since,
-                         const PassesFilter& passes) const {
+Status ReadSet::validate(const LatestState& latest, SequenceNumber since) const {
   if (!latest.has_commits_since(since)) return {};
   ReadAhead ahead(keys_.size(), [&](std::size_t i) {
     static_cast<void>(latest.changed(keys_[i].key, keys_[i].hash, since).ok());
@@ -108,26 +112,37 @@ Status ReadSet::validate(const LatestState& latest, SequenceNumber since,
   }
   if (ASHLAR_MUTANT("ranges-not-validated")) return {};
   // Who takes one entry after the other out of a queue has read its beginning each time.
-  KeyRanges unfiltered;
-  for (const auto& range : ranges_) {
-    if (!range->touched) continue;
-    if (range->filter == nullptr || !passes || is_system_key(range->from)) {
-      unfiltered.add(range->from, range->to);
-      continue;
-    }
-    const auto is_ignored = [&](std::string_view key) { return !passes(*range->filter, key); };
-    ASHLAR_TRY(check_range_unchanged(latest, range->from, range->to, since, is_ignored));
-  }
-  for (const auto& [from, to] : unfiltered) {
+  for (const auto& [from, to] : joined_ranges(false)) {
     ASHLAR_TRY(check_range_unchanged(latest, from, to, since));
   }
   return {};
 }
 
-Status ReadSet::validate(const WriteSet& writes) const {
+Status ReadSet::validate_filtered(const LatestState& latest, SequenceNumber since,
+                                  const PassesFilter& passes) const {
+  if (!latest.has_commits_since(since) || ASHLAR_MUTANT("ranges-not-validated")) return {};
+  for (const auto& range : ranges_) {
+    if (!range->is_filtered()) continue;
+    const auto is_ignored = [&](std::string_view key) { return !passes(*range->filter, key); };
+    ASHLAR_TRY(check_range_unchanged(latest, range->from, range->to, since, is_ignored));
+  }
+  return {};
+}
+
+Status ReadSet::validate(const WriteSet& writes, const PassesFilter& passes) const {
   for (const Key& read : keys_) ASHLAR_TRY(check_unwritten(writes, read.key));
-  for (const auto& [from, to] : joined_ranges())
+  for (const auto& [from, to] : joined_ranges(false))
     ASHLAR_TRY(check_range_unwritten(writes, from, to));
+  for (const auto& range : ranges_) {
+    if (!range->is_filtered()) continue;
+    for (const WriteSet::Write& write : writes.journal()) {
+      if (!before_end(write.key, range->to)) continue;
+      const bool is_changed = write.kind == EntryKind::kDeleteRange
+                                  ? before_end(range->from, write.value)
+                                  : write.key >= range->from && passes(*range->filter, write.key);
+      if (is_changed) return conflict_on(write.key);
+    }
+  }
   return {};
 }
 

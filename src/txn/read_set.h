@@ -19,8 +19,7 @@ namespace ashlar {
 class WriteSet;
 
 // [TXN-8] The reader of a filtered range has used only the entries that pass the filter. So a
-// change
-//         there is no conflict if its key passes neither at the snapshot nor at the commit.
+//         change there is no conflict if its key passes neither at the snapshot nor at the commit.
 class RangeFilter {
  public:
   virtual ~RangeFilter() = default;
@@ -34,6 +33,8 @@ struct ReadRange {
   std::string to;
   bool touched = false;                   // something, or the absence of it, was seen
   std::shared_ptr<RangeFilter> filter{};  // may be null
+
+  bool is_filtered() const;
 };
 
 // Threads: one at a time.
@@ -57,14 +58,15 @@ class ReadSet {
   // About how much memory it takes.
   std::size_t bytes() const { return key_bytes_ + ranges_.size() * kBytesPerRange; }
   // Where ranges have looked, each key in one of them only. Valid until a cursor moves.
-  KeyRanges joined_ranges() const;
+  KeyRanges joined_ranges(bool includes_filtered = true) const;
 
   // Ok if nothing of it was changed by a commit later than `since`; else kConflict with a key.
-  // Without `passes`, filters are not used.
-  Status validate(const LatestState& latest, SequenceNumber since,
-                  const PassesFilter& passes = {}) const;
+  // It leaves out the filtered ranges, which need the newest values.
+  Status validate(const LatestState& latest, SequenceNumber since) const;
+  Status validate_filtered(const LatestState& latest, SequenceNumber since,
+                           const PassesFilter& passes) const;
   // Ok if none of the uncommitted `writes` changes it; else kConflict with a key.
-  Status validate(const WriteSet& writes) const;
+  Status validate(const WriteSet& writes, const PassesFilter& passes) const;
 
  private:
   struct Key {

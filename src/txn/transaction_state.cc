@@ -395,7 +395,13 @@ Status TransactionState::validate_after(TransactionState* group) {
     return Status::conflict("an index was created or dropped meanwhile; run the transaction again");
   }
   const WriteSet& earlier = group->writes_;
-  if (options_.isolation == Isolation::kSerializable) return reads_.validate(earlier);
+  const auto passes = [&](RangeFilter& filter, std::string_view key) {
+    const WriteSet::Write* const write = earlier.find(key);
+    return write == nullptr || marks_head(write->expires_at_ms) ||
+           passes_filter(filter, nullptr, key) ||
+           (write->kind == EntryKind::kSet && filter.may_pass(user_key(key), write->value));
+  };
+  if (options_.isolation == Isolation::kSerializable) return reads_.validate(earlier, passes);
   for (const WriteSet::Write& write : writes_.journal()) {
     ASHLAR_TRY(write.kind == EntryKind::kDeleteRange
                    ? check_range_unwritten(earlier, write.key, write.value)
@@ -413,36 +419,35 @@ Status TransactionState::pass(const LatestState& latest, Commit*) {
   // Its deadlines count from a wrong time.
   if (hold_.clock_ms > engine_.clock().latest_ms() && !engine_.clock().follows())
     return Status::conflict("the clock was set back meanwhile; run the transaction again");
-  ASHLAR_TRY(validate(latest, [&](RangeFilter& filter, std::string_view key) {
-    return passes_filter(filter, latest, key);
-  }));
+  ASHLAR_TRY(validate(latest));
+  const auto passes = [&](RangeFilter& filter, std::string_view key) {
+    return passes_filter(filter, &latest, key) || passes_filter(filter, nullptr, key);
+  };
+  const SequenceNumber validated = extent() == validated_extent_ ? filtered_validated_ : 0;
+  ASHLAR_TRY(reads_.validate_filtered(latest, std::max(validated, sequence()), passes));
   const bool is_alone =
       !latest.has_commits_since(sequence()) || ASHLAR_MUTANT("backdated-past-commits");
   ASHLAR_TRY(validate_expiry(may_backdate_ && is_alone));
   return young();
 }
 
-Status TransactionState::validate(const LatestState& latest,
-                                  const ReadSet::PassesFilter& passes) const {
+Status TransactionState::validate(const LatestState& latest) const {
   if (extent() == validated_extent_) ASHLAR_TRY(validated_outcome_);
   const SequenceNumber since =
       std::max(extent() == validated_extent_ ? validated_ : 0, snapshot_->sequence());
   return options_.isolation == Isolation::kSnapshot ? validate_writes(latest, since)
-                                                    : reads_.validate(latest, since, passes);
+                                                    : reads_.validate(latest, since);
 }
 
-bool TransactionState::passes_filter(RangeFilter& filter, const LatestState& latest,
+bool TransactionState::passes_filter(RangeFilter& filter, const LatestState* latest,
                                      std::string_view key) const {
   if (is_system_key(key)) return true;
   const EpochGuard guard;
-  FoundEntry before;
-  FoundEntry now;
-  const auto passes = [&](const Status& sought, const FoundEntry& found) {
-    if (!sought.ok()) return !sought.is(StatusCode::kNotFound);
-    return filter.may_pass(user_key(key), found.value);
-  };
-  return passes(latest.find(key, &now), now) ||
-         passes(engine_.find(key, &*snapshot_, &before, hold_.clock_ms), before);
+  FoundEntry found;
+  const Status sought = latest != nullptr ? latest->find(key, &found)
+                                          : engine_.find(key, &*snapshot_, &found, hold_.clock_ms);
+  if (!sought.ok()) return !sought.is(StatusCode::kNotFound);
+  return filter.may_pass(user_key(key), found.value);
 }
 
 Status TransactionState::validate_flushed() {
@@ -455,6 +460,10 @@ Status TransactionState::validate_flushed() {
   if (!outcome.is(StatusCode::kConflict)) ASHLAR_TRY(outcome);
   validated_outcome_ = outcome;
   validated_ = flushed.last_sequence();
+  // Only the commit can tell whether a change in a filtered range counts.
+  const auto any_change = [](RangeFilter&, std::string_view) { return true; };
+  filtered_validated_ =
+      reads_.validate_filtered(flushed, sequence(), any_change).ok() ? validated_ : 0;
   validated_extent_ = extent();
   validated_extensions_ = std::move(extensions);
   return outcome;

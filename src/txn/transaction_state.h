@@ -200,11 +200,12 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   void committed(SequenceNumber) override { was_logged_ = true; }
   // Grows with each new read and write.
   uint64_t extent() const { return reads_.bytes() + writes_.changes() + expiring_reads_.changes(); }
-  Status validate(const LatestState& latest, const ReadSet::PassesFilter& passes = {}) const;
+  Status validate(const LatestState& latest) const;
   Status validate_writes(const LatestState& latest, SequenceNumber since) const;
   Status validate_expiry(bool is_backdated) const;
-  // [TXN-8] Whether the key passes the filter at the snapshot or now. True if that is unknown.
-  bool passes_filter(RangeFilter& filter, const LatestState& latest, std::string_view key) const;
+  // [TXN-8] Whether the key passes the filter in `latest`, or at the snapshot if that is null. True
+  // if that is unknown.
+  bool passes_filter(RangeFilter& filter, const LatestState* latest, std::string_view key) const;
   // A key that it has read, and whose life it extends. The rows of partial scans count as extended
   // for ever.
   struct Extension {
@@ -230,6 +231,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   ExpiringReads expiring_reads_{&first_expiry_};
   // No commit up to `validated_` conflicts, as long as extent() stays the same.
   SequenceNumber validated_ = 0;
+  SequenceNumber filtered_validated_ = 0;  // like validated_, for the filtered ranges
   uint64_t validated_extent_ = UINT64_MAX;
   Status validated_outcome_;  // unless this says so
   std::vector<Extension> validated_extensions_;
