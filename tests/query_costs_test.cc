@@ -141,17 +141,52 @@ TEST_F(QueryCosts, AFallbackKeepsRowsAndTokens) {
   EXPECT_GE(fallbacks, 10);
 }
 
-TEST_F(QueryCosts, ATransactionThatFellBackConflictsWithAnEarlierMatch) {
+// [QUERY-2] The first match is job 4800, which the second order reaches by a reverse scan.
+TEST_F(QueryCosts, ATransactionThatFellBackConflictsOnlyWithAnEarlierMatch) {
+  constexpr std::string_view kFilter = R"(state = "ready" and held != 1)";
+  const auto job = [](int n, bool is_ready, int held = 0) {
+    return member("due", n) + member("left", -n) + member("held", held) + state(is_ready);
+  };
+  fill(5000, [&](int n) { return job(n, n >= 4799, n == 4799 ? 1 : 0); });
+  for (const char* field : {"state", "due", "left"}) index(field, {field});
+  struct Write {
+    std::string key;
+    std::string members;
+    bool conflicts;
+  };
+  const std::vector<Write> writes = {
+      {"job:new", job(9000, true), false},     {"job:0", job(4801, true), false},
+      {"job:104900", job(4900, false), false}, {"job:104900", job(4850, true), false},
+      {"job:new", job(3000, false), false},    {"job:new", job(3000, true), true},
+      {"job:new", job(3, true), true},         {"job:0", job(4800, true), true},
+      {"job:103000", job(3000, true), true},   {"job:104900", job(3000, true), true},
+      {"job:104799", job(4799, true), true},   {"job:104800", job(9000, true), true}};
+  for (const SortField& order : {SortField{"due"}, descending("left")}) {
+    const QueryOptions first{.sort = {order}, .limit = 1};
+    ASSERT_NE(database_->explain("job:", kFilter, first)->text.find("fallback"), std::string::npos);
+    for (const auto& [key, members, conflicts] : writes) {
+      const Result<std::string> before = database_->get(key);
+      Transaction tx = database_->begin();
+      for (const Entry& entry : tx.find("job:", kFilter, first)) ASSERT_OK(tx.set("a", entry.key));
+      ASSERT_OK(database_->set(key, "{" + members + "}"));
+      EXPECT_EQ(tx.commit().is(StatusCode::kConflict), conflicts) << key << " " << members;
+      ASSERT_OK(before.ok() ? database_->set(key, *before) : database_->del(key));
+    }
+  }
+}
+
+TEST_F(QueryCosts, AFallbackWithoutFurtherRowsConflictsWithAnyNewMatch) {
   fill(5000, [](int n) { return member("due", n) + state(n >= 4800); });
   index("state", {"state"});
   index("due", {"due"});
-  for (const int due : {3000, 3}) {
-    Transaction tx = database_->begin();
-    ASSERT_OK(tx.update_one("job:", R"(state = "ready")", R"({"n":1})", {.sort = {{"due"}}}));
-    ASSERT_OK(database_->set("job:new", "{" + member("due", due) + state(true) + "}"));
-    EXPECT_CODE(tx.commit(), kConflict);
-    ASSERT_OK(database_->del("job:new"));
-  }
+  Transaction tx = database_->begin();
+  EXPECT_EQ(tx.update_where("job:", R"(state = "ready" and n = 1)", R"({"n":2})",
+                            {.sort = {{"due"}}, .limit = 1})
+                .value(),
+            0U);
+  ASSERT_OK(tx.set("idle", "1"));
+  ASSERT_OK(database_->set("job:104999", R"({"due":4999,"n":1,"state":"ready"})"));
+  EXPECT_CODE(tx.commit(), kConflict);
 }
 
 TEST_F(QueryCosts, ConditionsAreTestedOnTheIndexEntry) {

@@ -75,7 +75,8 @@ endif()
 set(folder ${CMAKE_CURRENT_SOURCE_DIR}/tests)
 foreach(mode guest server gateway)
   set(sample ${folder}/test_transactions.py ${folder}/test_changes.py
-    ${folder}/test_writing_loops.py ${folder}/test_turns.py ${folder}/test_pages.py)
+    ${folder}/test_writing_loops.py ${folder}/test_turns.py ${folder}/test_pages.py
+    ${folder}/test_query_conflicts.py)
   if(NOT mode STREQUAL "gateway")  # where each test starts a cluster
     list(APPEND sample ${folder}/test_queries.py ${folder}/test_warnings.py)
   endif()

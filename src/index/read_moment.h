@@ -31,6 +31,10 @@ class ReadMoment {
   virtual bool notes_reads() const = 0;
   // How often something was written, or taken back, that no commit has; never becomes less.
   virtual uint64_t own_changes() const = 0;
+  // The transaction that records the reads, if they are recorded nowhere else.
+  virtual TransactionState* recorder() { return nullptr; }
+  // Whether each read is recorded exactly, in a form that has no filtered ranges.
+  virtual bool is_traced() const { return false; }
 };
 
 // Entries expire by the clock as it is when this is made. Engine and snapshot must outlive it.
@@ -78,6 +82,7 @@ class TransactionMoment final : public ReadMoment {
   Engine& engine() override { return state_.engine(); }
   bool notes_reads() const override { return true; }
   uint64_t own_changes() const override { return state_.changes(); }
+  TransactionState* recorder() override { return &state_; }
 
  private:
   TransactionState& state_;

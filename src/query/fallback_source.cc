@@ -4,6 +4,11 @@
 // them costs no more than the scan has so far, its matches replace the scan's remaining rows, so
 // the total is at most 2.5 times the fallback's cost. They become the very rows that the scan would
 // have given, in its order. Later steps, resume tokens and other shards see no difference.
+//
+// [QUERY-2] A fallback adds no conflict to those of the scan. Its rows depend only on the matches
+//           between the scan's last row and the last row handed out. So a transaction records none
+//           of the fallback's reads, but the query's key range, filtered to those matches [TXN-8].
+//           A trace has no filters: a traced scan goes on until its whole prefix counts as read.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -17,6 +22,7 @@
 #include "query/cost.h"
 #include "query/external_sorter.h"
 #include "query/index_access.h"
+#include "query/query_range_filter.h"
 #include "query/row_source.h"
 
 namespace ashlar {
@@ -29,21 +35,116 @@ constexpr double kFallbackRowCost = kEntryCost + kFetchCost;
 // what the scan has cost.
 constexpr double kMaximumCountingFactor = 4;
 
+// Bytes that ascend along the scan.
+Result<std::string> position_in_scan(const PlanNode& scan, std::string_view values,
+                                     std::string_view key) {
+  if (scan.access == nullptr) return std::string(key);
+  ASHLAR_TRY_ASSIGN(std::string bytes, position_of_row(values, key, &scan));
+  if (!scan.order.reverse || scan.order.orders_ties) return bytes;
+  std::string inverted;
+  append_text_order_key(bytes, true, &inverted);
+  return inverted;
+}
+
+// The part of a scan that a fallback replaces. As a filter, it passes the matches in that part, as
+// far as it was consumed.
+//
+// Ownership: shared with the transaction, which may outlive the query.
+class ScanRemainder final : public QueryRangeFilter {
+ public:
+  ScanRemainder(const PlanNode& scan, const Filter& filter, std::string after)
+      : QueryRangeFilter(filter), after_(std::move(after)) {
+    scan_.access = scan.access;
+    scan_.order = scan.order;
+    if (scan.access != nullptr) scan.access->index->add_wanted_parts(&indexed_parts_);
+  }
+
+  // Nullopt stands for the end of the scan.
+  void set_consumed(std::optional<std::string> position) { consumed_ = std::move(position); }
+
+  // Calls visit(position, values) for each of the document's entries in the rest of the index.
+  template <typename Visit>
+  Status visit_entries(std::string_view key, std::string_view text, const Visit& visit) const {
+    JsonValue document;
+    if (!parse_indexed_document(text, indexed_parts_, &document)) return {};
+    DocumentEntries all;
+    ASHLAR_TRY(scan_.access->index->append_entries(StoredKey(key), document, &all));
+    for (const DocumentEntries::Entry& stored : all.entries) {
+      ASHLAR_TRY_ASSIGN(const IndexEntry entry, split_entry(stored.key, stored.value));
+      ASHLAR_TRY_ASSIGN(std::string place, position_in_scan(scan_, entry.values, key));
+      if (place > after_ && is_within(scan_.access->bounds, entry.values))
+        ASHLAR_TRY(visit(std::move(place), entry.values));
+    }
+    return {};
+  }
+
+ private:
+  bool may_be_used(std::string_view key, std::string_view value) override {
+    if (scan_.access == nullptr) return key > after_ && (!consumed_ || key <= *consumed_);
+    bool is_used = false;
+    const Status status = visit_entries(key, value, [&](const std::string& place, auto) {
+      is_used = is_used || !consumed_ || place <= *consumed_;
+      return Status();
+    });
+    return is_used || !status.ok();
+  }
+
+  PlanNode scan_;
+  WantedParts indexed_parts_;
+  const std::string after_;
+  std::optional<std::string> consumed_;
+};
+
+// Reads in a transaction, which does not record it.
+class UnrecordedMoment final : public ReadMoment {
+ public:
+  explicit UnrecordedMoment(ReadMoment& inner) : inner_(inner) {}
+
+  Status get(std::string_view key, std::string* value) override {
+    const Pause pause(*inner_.recorder());
+    return inner_.get(key, value);
+  }
+  Status get_many(std::span<const std::string_view> keys, const VisitValue& visit) override {
+    const Pause pause(*inner_.recorder());
+    return inner_.get_many(keys, visit);
+  }
+  std::unique_ptr<Cursor> new_cursor(CursorBounds bounds) override {
+    const Pause pause(*inner_.recorder());
+    return inner_.new_cursor(std::move(bounds));
+  }
+  SequenceNumber sequence() const override { return inner_.sequence(); }
+  Engine& engine() override { return inner_.engine(); }
+  bool notes_reads() const override { return true; }  // reading ahead would miss own writes
+  uint64_t own_changes() const override { return inner_.own_changes(); }
+
+ private:
+  struct Pause {
+    explicit Pause(TransactionState& paused) : state(paused) { state.pause_recording(true); }
+    ~Pause() { state.pause_recording(false); }
+    TransactionState& state;
+  };
+
+  ReadMoment& inner_;
+};
+
 class FallbackSource : public RowSource {
  public:
   FallbackSource(PlanNode& node, const RunContext& context, std::unique_ptr<RowSource> scan)
       : node_(node), context_(context), source_(std::move(scan)) {}
 
   Result<bool> next(Row* row) override {
-    if (inner_) return node_.access != nullptr ? next_entry(row) : next_document(row);
+    if (inner_) {
+      remainder_->set_consumed(std::nullopt);  // the end, or an error, depends on all of it
+      return node_.access != nullptr ? next_entry(row) : next_document(row);
+    }
     ASHLAR_TRY_ASSIGN(const bool found, source_->next(row));
     if (!found) return false;
     if (chosen_ == nullptr) {
-      if (spent() >= next_check_) ASHLAR_TRY(check(*row));
+      if (spent() >= next_check_ && !context_.moment.is_traced()) ASHLAR_TRY(check(*row));
       return true;
     }
     // Several entries of a document can have the same position.
-    ASHLAR_TRY_ASSIGN(const std::string place, position(row->order, row->key));
+    ASHLAR_TRY_ASSIGN(const std::string place, position_in_scan(node_, row->order, row->key));
     if (place == last_position_) return true;
     ASHLAR_TRY(fall_back(*chosen_));
     return next(row);
@@ -72,7 +173,7 @@ class FallbackSource : public RowSource {
       most = *entries;
     }
     if (chosen_ == nullptr) return {};
-    ASHLAR_TRY_ASSIGN(last_position_, position(last.order, last.key));
+    ASHLAR_TRY_ASSIGN(last_position_, position_in_scan(node_, last.order, last.key));
     return {};
   }
 
@@ -99,63 +200,58 @@ class FallbackSource : public RowSource {
     return std::optional(all);
   }
 
-  // Bytes that ascend along the scan.
-  Result<std::string> position(std::string_view values, std::string_view key) const {
-    if (node_.access == nullptr) return std::string(key);
-    ASHLAR_TRY_ASSIGN(std::string bytes, position_of_row(values, key, &node_));
-    if (!node_.order.reverse || node_.order.orders_ties) return bytes;
-    std::string inverted;
-    append_text_order_key(bytes, true, &inverted);
-    return inverted;
-  }
-
   Status fall_back(const IndexAccesses& parts) {
     double rows = 0;
     for (const auto& part : parts) rows += part->entries;
     auto matches = make_plan_node(PlanNode::Kind::kFilter, rows,
                                   make_merged_fetch_node(PlanNode::Kind::kUnion, parts, rows));
     node_.children.push_back(make_plan_node(PlanNode::Kind::kFallback, rows, std::move(matches)));
-    RunContext& inner = inner_.emplace(context_);
+    remainder_ = std::make_shared<ScanRemainder>(node_, context_.spec.filter, last_position_);
+    ReadMoment* moment = &context_.moment;
+    if (TransactionState* const transaction = moment->recorder()) {
+      const auto [from, to] = context_.spec.key_range();
+      transaction->record_range(from, to, remainder_);
+      moment = &unrecorded_.emplace(context_.moment);
+    }
+    // The order is kSorted so that no step applies the resume token to another order.
+    RunContext& inner =
+        inner_.emplace(RunContext{*moment, context_.spec, context_.wanted, RowOrder::kSorted,
+                                  context_.is_timed, context_.expiring_reads, context_.scan});
     inner.outer = &context_;
-    inner.order = RowOrder::kSorted;  // so that no step applies the resume token to another order
     source_ = make_source(*node_.children.back(), inner);
     return node_.access != nullptr ? sort_entries() : Status();
   }
 
   // Sorts the entries that the matches have in the rest of the scanned index.
   Status sort_entries() {
-    const Index& index = *node_.access->index;
-    WantedParts indexed_parts;
-    index.add_wanted_parts(&indexed_parts);
     sorter_ = std::make_unique<ExternalSorter>(context_.moment.engine(), ExternalSorter::Options());
     Row match;
-    JsonValue document;
+    const auto add = [&](std::string place, std::string_view values) {
+      return sorter_->add({std::move(place), match.key, std::string(values)});
+    };
     for (;;) {
       ASHLAR_TRY_ASSIGN(const bool found, source_->next(&match));
       if (!found) return sorter_->finish();
-      if (!parse_indexed_document(match.text, indexed_parts, &document)) continue;
-      DocumentEntries all;
-      ASHLAR_TRY(index.append_entries(StoredKey(match.key), document, &all));
-      for (const DocumentEntries::Entry& stored : all.entries) {
-        ASHLAR_TRY_ASSIGN(const IndexEntry entry, split_entry(stored.key, stored.value));
-        ASHLAR_TRY_ASSIGN(std::string place, position(entry.values, match.key));
-        if (place > last_position_ && is_within(node_.access->bounds, entry.values))
-          ASHLAR_TRY(sorter_->add({std::move(place), match.key, std::string(entry.values)}));
-      }
+      ASHLAR_TRY(remainder_->visit_entries(match.key, match.text, add));
     }
   }
 
   Result<bool> next_entry(Row* row) {
     if (!sorter_->valid()) return false;
     row->begin(sorter_->record().key, sorter_->record().payload);
+    std::string place = sorter_->record().order;
     ASHLAR_TRY(sorter_->next());
+    remainder_->set_consumed(std::move(place));
     return true;
   }
 
   Result<bool> next_document(Row* row) {
     for (;;) {
       ASHLAR_TRY_ASSIGN(const bool found, source_->next(row));
-      if (!found || row->key > last_position_) return found;
+      if (!found) return false;
+      if (row->key <= last_position_) continue;
+      remainder_->set_consumed(row->key);
+      return true;
     }
   }
 
@@ -164,8 +260,10 @@ class FallbackSource : public RowSource {
   double next_check_ = kFirstCheckCost;
   const IndexAccesses* chosen_ = nullptr;  // takes over after the last position
   std::string last_position_;              // of the scan's last row
-  std::optional<RunContext> inner_;        // of the fallback, once it has taken over
-  std::unique_ptr<RowSource> source_;      // the scan, and then the fallback's matches
+  std::shared_ptr<ScanRemainder> remainder_;
+  std::optional<UnrecordedMoment> unrecorded_;
+  std::optional<RunContext> inner_;    // of the fallback, once it has taken over
+  std::unique_ptr<RowSource> source_;  // the scan, and then the fallback's matches
   std::unique_ptr<ExternalSorter> sorter_;
 };
 

@@ -12,14 +12,19 @@ bool QueryRangeFilter::may_pass(std::string_view key, std::string_view value) {
   if (examined_bytes_ > kMaximumExaminedBytes) return true;
   if (!matcher_) {
     const Result<Filter> filter = parse_limited_filter(text_);
-    if (!filter.ok()) return true;
-    add_wanted_parts(filter->root(), &wanted_);
-    matcher_.emplace(*filter);
+    if (filter.ok()) use(*filter);
   }
+  if (!matcher_) return true;
   JsonValue document;
   const Result<bool> is_document = parse_document(value, wanted_, &document);
   if (!is_document.ok()) return true;
-  return *is_document && matcher_->matches(key, document, value.size()).value_or(true);
+  return *is_document && matcher_->matches(key, document, value.size()).value_or(true) &&
+         may_be_used(key, value);
+}
+
+void QueryRangeFilter::use(const Filter& filter) {
+  add_wanted_parts(filter.root(), &wanted_);
+  matcher_.emplace(filter);
 }
 
 }  // namespace ashlar

@@ -15,13 +15,20 @@ namespace ashlar {
 // It parses the filter only when a key in the range has changed.
 //
 // Threads: one at a time.
-class QueryRangeFilter final : public RangeFilter {
+class QueryRangeFilter : public RangeFilter {
  public:
   explicit QueryRangeFilter(std::string_view filter) : text_(filter) {}
+  explicit QueryRangeFilter(const Filter& filter) { use(filter); }
 
   bool may_pass(std::string_view key, std::string_view value) override;
 
+ protected:
+  // Narrows the filter further. It is called for matches only.
+  virtual bool may_be_used(std::string_view /*key*/, std::string_view /*value*/) { return true; }
+
  private:
+  void use(const Filter& filter);
+
   const std::string text_;
   std::optional<LimitedMatcher> matcher_;
   WantedParts wanted_;

@@ -102,7 +102,19 @@ Status TransactionState::writable() const {
 }
 
 bool TransactionState::records_reads() const {
-  return !options_.read_only && options_.isolation == Isolation::kSerializable;
+  return !options_.read_only && options_.isolation == Isolation::kSerializable &&
+         !is_recording_paused_;
+}
+
+void TransactionState::record_range(std::string_view from, std::string_view to,
+                                    const std::shared_ptr<RangeFilter>& filter) {
+  if (!records_reads()) return;
+  const auto add = [&](const StoredRange& part) {
+    *reads_.add_range(part.from.size() + part.to.size()) = {part.from, part.to, true, filter};
+  };
+  const StoredRanges parts = stored_ranges(from, to);
+  if (parts.has_below) add(parts.below);
+  if (parts.has_behind) add(parts.behind);
 }
 
 Status TransactionState::set(std::string_view key, std::string_view value,

@@ -60,6 +60,11 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   void allow_backdating(bool is_allowed) { may_backdate_ = is_allowed; }
   // [TXN-8] The ranges that it reads from now on get this filter; null ends that.
   void filter_ranges(std::shared_ptr<RangeFilter> filter) { reads_.set_filter(std::move(filter)); }
+  // [TXN-8] Records a range of users' keys as read through the filter, without reading it.
+  void record_range(std::string_view from, std::string_view to,
+                    const std::shared_ptr<RangeFilter>& filter);
+  // For reads that such a range stands for. A cursor keeps the setting that it was opened with.
+  void pause_recording(bool is_paused) { is_recording_paused_ = is_paused; }
 
   // Takes over the calling thread's write turn, if it has one, until the transaction ends. Any
   // thread can then commit it. It implies allow_backdating().
@@ -242,6 +247,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   bool validates_expiry_ = false;
   bool has_turn_ = false;
   bool may_backdate_ = false;
+  bool is_recording_paused_ = false;
   bool has_own_hold_ = true;
 };
 

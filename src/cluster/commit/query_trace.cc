@@ -80,6 +80,7 @@ class QueryTrace::TracedMoment final : public ReadMoment {
   Engine& engine() override { return inner_->engine(); }
   bool notes_reads() const override { return true; }
   uint64_t own_changes() const override { return inner_->own_changes(); }
+  bool is_traced() const override { return trace_.bytes_ <= kMaximumTraceBytes; }
 
  private:
   void add_key(std::string_view key) {

@@ -72,6 +72,7 @@ class OwnSlotsMoment final : public ReadMoment {
   Engine& engine() override { return all_.engine(); }
   bool notes_reads() const override { return all_.notes_reads(); }
   uint64_t own_changes() const override { return all_.own_changes(); }
+  TransactionState* recorder() override { return all_.recorder(); }
 
  private:
   Store& store_;
