@@ -70,7 +70,8 @@ function checkClearOptions(level, options, extra) {
   if (sides.length === 0 && "type" in options) {
     throw invalid("clear takes a prefix or a range; deleteWhere() takes a filter");
   }
-  const mayNarrow = (name) => !isShared(name, options[name]) && (sides.length === 0 || isKey(options[name]));
+  const mayNarrow = (name) =>
+    !isShared(name, options[name], CLEAR) && (sides.length === 0 || isKey(options[name]));
   knownOptions(Object.fromEntries(Object.keys(options).filter(mayNarrow).map((name) => [name, 1])), CLEAR);
 }
 

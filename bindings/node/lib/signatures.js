@@ -19,12 +19,19 @@ const OPEN = ["createIfMissing", "errorIfExists", "passive", "timeout", "readOnl
   "memoryBudget", "lockWait", "logArchive", "connect", "replyTimeout", "user", "password",
   "tlsCaFile", "tlsCertificateFile", "tlsKeyFile", ...DURABILITY, ...ENTRY];
 const CLASSIC_LEVEL_TUNING = /^(cacheSize|writeBufferSize|block(Size|RestartInterval)|max(OpenFiles|FileSize))$/;
-// Programs pass one options object to several calls. These mislead no call that ignores them.
-const SHARED = ["ttl", "upsert", "snapshot", "signal", "fillCache", "highWaterMark",
-  "highWaterMarkBytes", "createIfMissing", "compression", "memoryBudget", ...DURABILITY, ...ENTRY];
-// A list of keys or values would be a mistake.
-const isShared = (name, value) => SHARED.includes(name) ||
-  ((name === "keys" || name === "values") && typeof value === "boolean");
+// Programs pass one options object to several calls, which ignore these without harm.
+const SHARED_READING = ["snapshot", "signal", "fillCache", "highWaterMark", "highWaterMarkBytes"];
+const SHARED = ["ttl", "upsert", "createIfMissing", "compression", "memoryBudget",
+  ...SHARED_READING, ...DURABILITY, ...ENTRY];
+
+// Whether a call that takes `names` may ignore the option in silence.
+function isShared(name, value, names) {
+  // A list of keys or values would be a mistake.
+  if (name === "keys" || name === "values") return typeof value === "boolean";
+  // clear({ ttl }) would delete at once, and put(key, value, { upsert: false }) would insert.
+  if (names === CLEAR) return SHARED_READING.includes(name);
+  return SHARED.includes(name) && !(name === "upsert" && names.includes("ttl"));
+}
 
 // The number of parameters, and the options in the last one. Calls without a list of them have
 // none, or refuse unknown ones themselves.
@@ -74,7 +81,7 @@ function checkOptions(call, options, names, level) {
     if (names.includes(name) || options[name] === undefined) continue;
     if (types.isUint8Array(options)) return;
     // Those of open() and sublevel() would be taken for defaults.
-    if (!names.includes("passive") && isShared(name, options[name])) continue;
+    if (!names.includes("passive") && isShared(name, options[name], names)) continue;
     if (CLASSIC_LEVEL_TUNING.test(name) || isForListener(level, call, name)) continue;
     warn(`${call}() ignores the option '${name}'`, advice());
   }

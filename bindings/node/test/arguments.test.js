@@ -124,6 +124,18 @@ inDatabase("clear takes the options of an iterator", async (db) => {
   assert.deepEqual(await db.keys().all(), ["f", "g"]);
 });
 
+inDatabase("a shared option that would mislead a write is not ignored", async (db) => {
+  await assertWarns(/'upsert'/, db, "put", "k", 1, { upsert: false });
+  assert.equal(await assertWarns(null, db, "get", "k", { upsert: false }), 1);
+  await assertWarns(/'ttl'/, db, "clear", { gte: "a", lt: "b", ttl: 5000 });
+  for (const options of [{ ttl: 5000 }, { prefix: "k", ttl: 5000 }, { upsert: false }]) {
+    await assert.rejects(db.clear(options), { code: "ASHLAR_INVALID_ARGUMENT" });
+  }
+  assert.equal(await db.get("k"), 1);
+  await nextTurn();
+  messages.length = 0;
+});
+
 inDatabase("a key may end with a wildcard", async (db) => {
   async function check(level) {
     await level.put("acl:ann", 1);
