@@ -1,4 +1,5 @@
 // The queries of Database, and those of Transaction.
+#include <algorithm>
 #include <type_traits>
 
 #include "api/back_off.h"
@@ -232,14 +233,23 @@ bool may_be_empty(const Outcome& outcome, const rpc::Call& call) {
   return true;
 }
 
-// Judges by the first row, so that the order of other data is never checked.
+// Judges by the text of the first row, so that the order of other data is rarely checked. A field
+// that is missing or null sorts first, and says nothing about the other rows.
 template <typename Outcome>
 bool may_have_times(const Outcome& outcome, const rpc::Call& call) {
+  const auto may_hide_times = [](std::string_view row) {
+    return may_hold_time(row) || row.find("null") != row.npos;
+  };
   if constexpr (std::is_same_v<Outcome, DocumentRange>) {
-    return !call.query->sort.empty() && outcome.begin() != outcome.end() &&
-           (!call.query->fields.empty() || may_hold_time((*outcome.begin()).value));
+    if (call.query->sort.empty() || outcome.begin() == outcome.end()) return false;
+    const std::string_view row = (*outcome.begin()).value;
+    const auto is_missing = [&](const SortField& field) {
+      return row.find('"' + field.path.substr(field.path.rfind('.') + 1) + '"') == row.npos;
+    };
+    return !call.query->fields.empty() || may_hide_times(row) ||
+           std::ranges::any_of(call.query->sort, is_missing);
   } else if constexpr (kIsRange<Outcome>) {
-    return outcome.begin() != outcome.end() && may_hold_time(*outcome.begin());
+    return outcome.begin() != outcome.end() && may_hide_times(*outcome.begin());
   }
   return false;
 }

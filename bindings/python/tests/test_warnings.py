@@ -158,3 +158,11 @@ def test_unlike_offsets_warn_where_they_are_compared_or_sorted(target):
     assert db.count_where("job:", "taken exists") == 0
     assert db.find_one("job:", {"city": "Accra", "due": {"$gt": NOON}}, sort="due")
     assert db.find_one("job:", {"due": db["job:new"]["due"]}).key == "job:new"
+
+
+@pytest.mark.parametrize("first", [{}, {"due": None}])
+def test_unlike_offsets_warn_after_a_row_without_a_time(db, first):
+    db.update({"job:0": first, "job:1": {"due": NOON.isoformat()},
+               "job:2": {"due": NOON.astimezone(NEW_YORK).isoformat()}})
+    with pytest.raises(ashlar.ComparisonWarning, match="as text"):
+        db.find("job:", sort="due")
