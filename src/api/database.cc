@@ -462,6 +462,7 @@ Result<int64_t> Database::increment(Text key, Integer delta, const WriteOptions&
 Result<bool> Database::compare_and_set(Text key, OptionalText expected, OptionalText desired,
                                        const WriteOptions& options) {
   OutsideWrites::note(key);
+  if (expected && ends_with_wildcard(key)) parts_->usage->note_literal(key);
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->ask<bool>({.method = Method::kCompareAndSet,
                                         .key = key,

@@ -24,6 +24,8 @@ constexpr std::string_view kExpression =
     R"((?i)^(count|sum|avg|min|max|abs|round|len|length|substr|substring|trim|concat|coalesce|)"
     R"(ifnull|cast|strftime|json_extract|rand|random)\((\*?|.{3,})\)( \w+)?$|)"
     R"(->|\|\|| as \w+$| nulls \w+$)";
+// SQL is written in one case, so this is more likely a column's title: Length(inch).
+constexpr std::string_view kTitleWithUnit = R"(^[A-Z][a-z]+\([^*()]+\)$)";
 constexpr std::string_view kAnyCall = R"(^[\w.]+\(.*\)( \w+)?$)";
 constexpr char kExpressionAdvice[] =
     "there are no expressions or aliases: store the value as a field of its own";
@@ -208,7 +210,7 @@ std::optional<Warning> check_field_name(std::string_view name, bool is_ordered, 
   std::string advice;
   if (has_match<kCaseFolding>(name)) {
     advice = R"(to ignore case, give the field alone, with the collation "nocase")";
-  } else if (has_match<kExpression>(name)) {
+  } else if (has_match<kExpression>(name) && !has_match<kTitleWithUnit>(name)) {
     advice = kExpressionAdvice;
   } else if (name.ends_with(':')) {
     advice = "it looks like a key prefix: check the order of the arguments";

@@ -255,7 +255,9 @@ Result<int64_t> Transaction::increment(Text key, Integer delta, std::chrono::mil
 Result<bool> Transaction::compare_and_set(Text key, OptionalText expected, OptionalText desired,
                                           std::chrono::milliseconds ttl) {
   if (state_ == nullptr) {
-    rpc::usage_of(state_).note_write(key, desired.has_value());
+    TransactionUsage& usage = rpc::usage_of(state_);
+    usage.note_write(key, desired.has_value());
+    if (expected && usage.sink != nullptr && ends_with_wildcard(key)) usage.sink->note_literal(key);
     return rpc::delegate_of(state_)->ask<bool>({.method = Method::kCompareAndSet,
                                                 .key = key,
                                                 .expected = expected,

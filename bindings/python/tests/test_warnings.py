@@ -49,7 +49,11 @@ def test_swapped_bounds_warn_only_if_keys_are_between_them(db):
 
 
 def test_an_index_may_come_before_its_documents(db):
-    db.create_index("weight", "p:", ["Weight(kg)", "length(cm)"])
+    db.create_index("weight", "p:", ["Weight(kg)", "length(cm)", "Length(inch)"])
+    assert db.find_one("p:", sort="Max(temp)") is None
+    for name in "Lower(mail)", "LENGTH(name)", "Count(*)":
+        with pytest.raises(ashlar.ArgumentWarning):
+            db.find_one("p:", sort=name)
     db.create_index("id", "p:", "-id")
     fill(db, 3)
     assert db.find_one("p:", sort="-id").key == "p:000"
@@ -69,6 +73,13 @@ def test_a_key_may_end_with_a_wildcard(db):
         with pytest.raises(ashlar.ArgumentWarning, match="without wildcards"):
             db.delete("role:*")
     assert db.keys() == ["acl:ann", "role:ann", "size=5"]
+
+
+def test_a_popped_key_may_end_with_a_wildcard(db):
+    db.update({"a:*": 1, "a:bob": 1, "b:*": 1, "b:bob": 1})
+    assert db.pop("a:*") == db.transact(lambda tx: tx.pop("b:*")) == 1
+    db.delete("a:*")
+    db.delete("b:*")
 
 
 def test_names_from_a_variable_warn_once(db):
