@@ -45,6 +45,12 @@ def input_names(name: str, field: Any, config: Any) -> list[str]:
     return ([name] if by_name else []) + [path[0] for path in paths if len(path) == 1]
 
 
+def parses_json(field: Any) -> bool:
+    """Whether pydantic 1 reads the field, or a part of it, only from JSON text."""
+    parts = getattr(field, "sub_fields", None) or ()
+    return getattr(field, "parse_json", False) or any(map(parses_json, parts))
+
+
 def has_default_value(field: Any, value: object) -> bool:
     factory = field.default_factory
     default = factory() if factory in (list, dict, set) else field.default
@@ -105,6 +111,8 @@ class ModelWalk:
             key = alias if alias and alias in own and name not in own else name
             accepted = input_names(name, field, config)
             value = values[key] = getattr(record, name, None)
+            if self.may_rename and key in own and value is not None and parses_json(field):
+                self.report_loss(f"{kind.__name__}.{name}", "is read only from JSON text")
             if key in own and key in accepted:
                 continue
             if key in own and accepted and self.may_rename:

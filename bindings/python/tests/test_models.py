@@ -72,6 +72,19 @@ def test_a_field_that_would_be_lost_is_refused_or_warned_of(db, field, reason):
     assert "k" not in db
 
 
+def test_a_json_field_comes_back_or_is_refused(db):
+    text = '{"a": 1}'
+    for kind, given in (pydantic.Json, text), (list[pydantic.Json], [text]):
+        for value in holders(model(data=(kind, ...))(data=given)):
+            if pydantic.VERSION < "2":
+                with pytest.raises(TypeError, match="Model.data is read only from JSON text"):
+                    db["k"] = value
+            else:
+                db["k"] = value
+                assert type(value)(**db["k"]) == value
+            assert "{'a': 1}" in str(ashlar.encode_common(value))
+
+
 def test_the_hook_keeps_its_form(tmp_path):
     kind = model(due=(datetime, ...), name=(str, Field("", alias="userName")))
     with ashlar.open(tmp_path, encode=ashlar.encode_common) as db:
