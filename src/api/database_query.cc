@@ -14,7 +14,6 @@
 #include "query/grouping.h"
 #include "query/listed_keys.h"
 #include "query/query_calls.h"
-#include "query/query_range_filter.h"
 #include "query/time_forms.h"
 #include "query/update_text.h"
 #include "txn/range_cursor.h"
@@ -63,10 +62,6 @@ Outcome run_at(QueryMoment moment, const rpc::Call& call) {
 }
 
 Changed change_in(TransactionState& state, const rpc::Call& call) {
-  // [TXN-8] The result depends only on the documents that match.
-  const auto end_filter = [](TransactionState* filtered) { filtered->filter_ranges(nullptr); };
-  const std::unique_ptr<TransactionState, decltype(end_filter)> filtered(&state, end_filter);
-  state.filter_ranges(std::make_shared<QueryRangeFilter>(call.value));
   rpc::Updated updated;
   if (call.method == Method::kDeleteWhere) {
     ASHLAR_TRY_ASSIGN(updated.documents,
@@ -158,7 +153,9 @@ Outcome run_on(const Database& database, const rpc::Call& call) {
 }
 
 Changed change_on(const Transaction& transaction, const rpc::Call& call) {
-  OutsideWrites::note({}, &rpc::usage_of(DatabaseInternals::state(transaction)));
+  TransactionUsage& usage = rpc::usage_of(DatabaseInternals::state(transaction));
+  OutsideWrites::note({}, &usage);
+  if (call.method != Method::kUpdateOne) usage.has_bulk_change = true;
   return run_on<Changed>(transaction, call);
 }
 

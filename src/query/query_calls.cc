@@ -12,6 +12,7 @@
 #include "query/group_cursor.h"
 #include "query/listed_keys.h"
 #include "query/query_cursor.h"
+#include "query/query_range_filter.h"
 #include "query/update_text.h"
 #include "query/upsert.h"
 #include "txn/change_limit.h"
@@ -54,6 +55,7 @@ Result<std::vector<std::string>> find_keys(TransactionState& transaction, std::s
                                            std::string_view filter, const QueryOptions& options,
                                            const ChangeLimit& limit) {
   ASHLAR_TRY_ASSIGN(QuerySpec spec, keys_spec(prefix, filter, options));
+  const FilteredReads filtered(transaction, filter);
   ASHLAR_TRY_ASSIGN(auto run, QueryRun::start(std::move(spec), QueryMoment::of(transaction)));
   std::vector<std::string> keys;
   std::size_t bytes = 0;

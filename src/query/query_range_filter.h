@@ -2,13 +2,14 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "document/json_parts.h"
 #include "query/limited_matcher.h"
-#include "txn/read_set.h"
+#include "txn/transaction_state.h"
 
 namespace ashlar {
 
@@ -33,6 +34,21 @@ class QueryRangeFilter : public RangeFilter {
   std::optional<LimitedMatcher> matcher_;
   WantedParts wanted_;
   std::size_t examined_bytes_ = 0;
+};
+
+// [TXN-8] While it exists, the transaction's new ranges count only with the filter's matches.
+class FilteredReads {
+ public:
+  FilteredReads(TransactionState& transaction, std::string_view filter)
+      : transaction_(transaction) {
+    transaction.filter_ranges(std::make_shared<QueryRangeFilter>(filter));
+  }
+  ~FilteredReads() { transaction_.filter_ranges(nullptr); }
+  FilteredReads(const FilteredReads&) = delete;
+  FilteredReads& operator=(const FilteredReads&) = delete;
+
+ private:
+  TransactionState& transaction_;
 };
 
 }  // namespace ashlar

@@ -339,6 +339,14 @@ Status Transaction::commit() {
   Status done = state_ != nullptr ? state_->commit()
                                   : rpc::delegate_of(state_)->perform({.method = Method::kCommit});
   if (!is_open()) rpc::usage_of(state_).release_database();
+  // A gateway has no filtered ranges [TXN-8], so repeating may never help.
+  if (done.is(StatusCode::kConflict) && state_ == nullptr &&
+      rpc::usage_of(state_).has_bulk_change) {
+    return {done.code(), done.subcode(),
+            std::string(done.message()) +
+                ". If its update_where or delete_where keeps conflicting, add an index, or use "
+                "in_batches outside a transaction"};
+  }
   return done;
 }
 void Transaction::rollback() {

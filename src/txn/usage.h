@@ -67,6 +67,7 @@ struct TransactionUsage {
   // open.
   std::shared_ptr<UsageSink> sink;
   bool may_write = false;
+  bool has_bulk_change = false;  // an update_where or delete_where
   std::vector<OpenLoop*> loops;
 };
 

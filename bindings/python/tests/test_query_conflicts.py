@@ -1,8 +1,10 @@
 """A query in a transaction conflicts only with writes that could change its result."""
+import contextlib
+
 import pytest
 
 import ashlar
-from support import in_threads
+from support import MODE, in_threads
 
 
 def commit_beside(db, body, key, value):
@@ -31,3 +33,15 @@ def test_a_claim_conflicts_only_with_a_job_that_is_due_earlier(db, claim):
         with pytest.raises(ashlar.ConflictError):
             commit_beside(db, claim, key, {"state": "ready", "due": 1700})
         db.delete(key)
+
+
+@pytest.mark.parametrize("change", [
+    lambda tx: tx.update_where("job:", {"state": "done"}, {"seen": True}),
+    lambda tx: tx.delete_where("job:", {"state": "done"})])
+def test_a_change_without_an_index_commits_or_names_batches(db, change):
+    db.update({f"job:{n}": {"state": "done"} for n in range(10)})
+    with pytest.raises(ashlar.ConflictError):
+        commit_beside(db, change, "job:match", {"state": "done"})
+    with (pytest.raises(ashlar.ConflictError, match="in_batches") if MODE == "gateway"
+          else contextlib.nullcontext()):
+        commit_beside(db, change, "job:other", {"state": "ready"})

@@ -19,6 +19,7 @@
 #include "query/grouping.h"
 #include "query/listed_keys.h"
 #include "query/query_calls.h"
+#include "query/query_range_filter.h"
 #include "query/update_text.h"
 #include "query/upsert.h"
 
@@ -121,6 +122,7 @@ Result<std::vector<std::string>> find_matching_keys(const Call& call, Query& que
     if (is_usable) return std::move(*chosen);
   }
   query.query.keys_only = true;
+  const FilteredReads filtered(call.store.transaction(), query.filter);
   const DocumentRange found =
       find_documents(moment_of(call), query.prefix, query.filter, query.query);
   std::vector<std::string> keys;
