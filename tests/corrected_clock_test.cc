@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -32,11 +33,11 @@ class CorrectedClock : public testing::Test {
     EXPECT_CODE(db_->get("session"), kNotFound);
   }
 
-  void open(bool read_only = false) {
+  void open(bool read_only = false, const char* folder = "/db") {
     db_.reset();
-    auto opened = Database::open("/db", {.memory_budget = Options::kMinimumMemoryBudget,
-                                         .read_only = read_only,
-                                         .env = sim_.get()});
+    auto opened = Database::open(folder, {.memory_budget = Options::kMinimumMemoryBudget,
+                                          .read_only = read_only,
+                                          .env = sim_.get()});
     ASSERT_OK(opened);
     db_ = *std::move(opened);
   }
@@ -135,6 +136,99 @@ TEST_F(CorrectedClock, AFailedRewindRevivesNothing) {
   open();
   expect_only_the_lease();
   expect_that_a_ttl_lasts_its_duration();
+}
+
+TEST_F(CorrectedClock, ACheckpointRevivesNothing) {
+  db_.reset();
+  correct();
+  for (const bool read_only : {true, false}) {
+    open(read_only);
+    ASSERT_OK(db_->checkpoint(read_only ? "/first" : "/second"));
+  }
+  for (const char* copy : {"/first", "/second"}) {
+    open(false, copy);
+    expect_only_the_lease();
+    expect_that_a_ttl_lasts_its_duration();
+    expect_only_the_lease();
+  }
+}
+
+TEST_F(CorrectedClock, AKeyThatNobodySawExpiredSurvivesAReopening) {
+  db_.reset();
+  sim_->set_wall_clock_us(sim_->wall_clock_us() + kErrorUs);
+  open();
+  ASSERT_OK(db_->set("other", "v", {.ttl = hours(1)}));
+  EXPECT_OK(db_->get("other"));
+  move_to(sim_->after_kill(2));
+  correct();
+  correct();
+  open();
+  expect_that_a_ttl_lasts_its_duration();
+  expect_only_the_lease();
+}
+
+TEST_F(CorrectedClock, AKeyThatWasAboutToExpireSurvivesAReopening) {
+  ASSERT_OK(db_->set("brief", "v", {.ttl = seconds(4)}));
+  db_.reset();
+  correct();
+  open();
+  expect_that_a_ttl_lasts_its_duration();
+  EXPECT_OK(db_->get("brief"));
+}
+
+TEST_F(CorrectedClock, ScansAndFlushesExpireKeysForGood) {
+  for (const int way : {0, 1, 2, 3}) {
+    SCOPED_TRACE(way);
+    ASSERT_OK(db_->set("a", "v", {.ttl = minutes(1)}));
+    if (way == 3) ASSERT_OK(db_->flush());
+    ASSERT_OK(db_->set("b", "v", {.ttl = minutes(2)}));
+    sim_->set_wall_clock_us(sim_->wall_clock_us() + kErrorUs);
+    if (way < 2) {
+      EXPECT_TRUE(db_->range("a", "c", {.reverse = way == 1}).to_vector().empty());
+    }
+    if (way == 2) ASSERT_OK(db_->compact());
+    if (way == 3) ASSERT_OK(db_->flush());
+    move_to(sim_->after_kill(2));
+    correct();
+    open();
+    EXPECT_TRUE(db_->range("a", "c").to_vector().empty());
+  }
+}
+
+TEST_F(CorrectedClock, ACloseAfterManyExpiriesKeepsTheNextKey) {
+  constexpr int kKeys = 1000;
+  for (int i = 1; i <= kKeys + 1; ++i)
+    ASSERT_OK(db_->set("k" + std::to_string(kKeys + i), "v", {.ttl = seconds(i)}));
+  sim_->set_wall_clock_us(sim_->wall_clock_us() + kErrorUs);
+  sim_->record_history(false);
+  sim_->record_history(true);
+  EXPECT_TRUE(db_->range("k", "k2001").to_vector().empty());
+  EXPECT_LT(sim_->crash_points().operation_count(), 50U);
+  db_.reset();
+  correct();
+  open();
+  EXPECT_EQ(db_->range("k", "l").to_vector().size(), 1U);
+}
+
+// As after a release that does not keep the record, or after the other files were replaced.
+TEST_F(CorrectedClock, TheRecordOfOtherDataExpiresNothing) {
+  db_.reset();
+  const auto entries = sim_->list("/db").value();
+  std::map<std::string, std::string> saved;
+  for (const DirectoryEntry& entry : entries) {
+    const std::string path = "/db/" + entry.name;
+    if (entry.name.starts_with('.')) saved[path] = read_file(*sim_, path, 1024).value();
+  }
+  ASSERT_FALSE(saved.empty());
+  correct();
+  open();
+  ASSERT_OK(db_->set("new", "v", {.ttl = minutes(1)}));
+  ASSERT_OK(db_->flush());
+  db_.reset();
+  for (const auto& [path, bytes] : saved) ASSERT_OK(replace_file(*sim_, path, bytes));
+  open();
+  expect_that_a_ttl_lasts_its_duration();
+  EXPECT_OK(db_->get("new"));
 }
 
 // [TTL-4]

@@ -152,7 +152,7 @@ Status flush_memtable(const JobContext& context, const FlushRequest& request, Jo
   const RangeTombstones tombstones = request.memtable->range_tombstones().merged();
   MemoryReservation tombstone_memory(MemoryUse::kMetadata, &context.budget);
   tombstone_memory.set(tombstones.memory_bytes());
-  Retention retention(snapshots, context.now_ms(), tombstones);
+  Retention retention(snapshots, context.now_ms(), tombstones, context.note_expired);
   const bool scattered_values = !all_settle && !request.memtable->ascends();
   // Who loads keys in their order mostly reads none of them before an idle database has seen to it.
   const PageSize pages =

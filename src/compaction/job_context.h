@@ -53,6 +53,8 @@ struct JobContext {
   std::function<bool()> is_in_the_way = [] { return false; };
   // Whether there were gets or ranges since it was last asked, or the merge began.
   std::function<bool()> others_have_read = [] { return false; };
+  // Gets the expiry field of each entry that is dropped, or becomes a tombstone, as expired.
+  std::function<void(uint64_t)> note_expired = [](uint64_t) {};
 };
 
 // What a job did, for statistics and events.

@@ -84,7 +84,7 @@ class Merge {
         ranges_(ranges_of(plan)),
         tombstones_(tombstones_of(plan, ranges_)),
         tombstone_memory_(MemoryUse::kMetadata, &context.budget),
-        retention_(context.snapshots(), context.now_ms(), tombstones_),
+        retention_(context.snapshots(), context.now_ms(), tombstones_, context.note_expired),
         writer_(context, PageSize::kHuge, context.compression) {
     tombstone_memory_.set(tombstones_.memory_bytes());
   }

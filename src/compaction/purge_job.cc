@@ -55,8 +55,10 @@ Status copy_needed_entries(const JobContext& context, const Liveness& liveness,
     }
     EntryView entry = entries->entry();
     ASHLAR_TRY_ASSIGN(const bool is_garbage, liveness.is_garbage(entry, *table.reader));
+    const bool is_live = entry.is_live(liveness.now_ms());
+    if (!is_live) context.note_expired(entry.expires_at_ms);
     if (is_garbage) continue;
-    if (!entry.is_live(liveness.now_ms())) {
+    if (!is_live) {
       entry = {
           .key = entry.key, .sequence = entry.sequence, .kind = EntryKind::kDelete, .value = {}};
     }

@@ -1,7 +1,9 @@
 // Which versions a merge must keep: those that a snapshot, or the present, can still see.
 #pragma once
 
+#include <functional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/byte_buffer.h"
@@ -25,9 +27,13 @@ namespace ashlar {
 class Retention {
  public:
   // `snapshots` ascending; `tombstones` are those of the inputs and must outlive the object.
+  // `note_expired`: see JobContext.
   Retention(std::vector<SequenceNumber> snapshots, uint64_t now_ms,
-            const RangeTombstones& tombstones)
-      : snapshots_(std::move(snapshots)), now_ms_(now_ms), tombstones_(tombstones) {}
+            const RangeTombstones& tombstones, std::function<void(uint64_t)> note_expired = {})
+      : snapshots_(std::move(snapshots)),
+        now_ms_(now_ms),
+        tombstones_(tombstones),
+        note_expired_(std::move(note_expired)) {}
 
   // Decides on the next entry, and rewrites it: an expired entry becomes a tombstone; at the bottom
   // a sequence that everybody sees becomes 0. Returns whether to keep it.
@@ -42,6 +48,7 @@ class Retention {
     const bool is_oldest = bottom && stripe == 0;
     if (!tombstones_.empty() && is_deleted_in_stripe(*entry)) return false;  // [KEEP-1]
     if (!entry->is_live(now_ms_)) {
+      if (entry->expires_at_ms != 0 && note_expired_) note_expired_(entry->expires_at_ms);
       if (is_oldest || ASHLAR_MUTANT("tombstones-dropped-early")) return false;  // [KEEP-2]
       *entry = {
           .key = entry->key, .sequence = entry->sequence, .kind = EntryKind::kDelete, .value = {}};
@@ -63,6 +70,7 @@ class Retention {
   const std::vector<SequenceNumber> snapshots_;
   const uint64_t now_ms_;
   const RangeTombstones& tombstones_;
+  const std::function<void(uint64_t)> note_expired_;
 
   ByteBuffer key_;  // of the last entry, and its stripe
   std::size_t stripe_ = SIZE_MAX;

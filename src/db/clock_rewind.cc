@@ -1,6 +1,8 @@
 #include "db/clock_rewind.h"
 
 #include <algorithm>
+#include <array>
+#include <initializer_list>
 #include <utility>
 
 #include "base/best_effort.h"
@@ -13,12 +15,48 @@
 namespace ashlar {
 namespace {
 
-// Holds the time and its complement, in 8 bytes each.
 constexpr std::string_view kTimeFileName = ".time";
-constexpr std::size_t kTimeFileBytes = 2 * sizeof(uint64_t);
 // It is deleted but never stored, so every release can apply the commit.
 constexpr std::string_view kRewindNoticeKey = "\xff\xff\x07r";
 constexpr uint64_t kRewindRetryNs = 5'000'000'000;
+// Records that follow each other within this time are a burst.
+constexpr uint64_t kBurstPauseNs = 100'000'000;
+
+// Both records consist of numbers, each followed by its complement. All are 0 unless all are
+// intact.
+template <std::size_t kCount>
+std::array<uint64_t, kCount> read_record(const Engine& engine, std::string_view name) {
+  std::array<uint64_t, kCount> numbers{};
+  const Result<std::string> bytes =
+      read_file(engine.env(), join_path(engine.path(), name), 2 * sizeof(numbers));
+  if (!bytes.ok()) return {};
+  ByteReader in(*bytes);
+  for (uint64_t& number : numbers) {
+    number = in.fixed<uint64_t>();
+    if (in.fixed<uint64_t>() != ~number || !in.ok()) return {};
+  }
+  return numbers;
+}
+
+void write_record(Env& env, const std::string& folder, std::string_view name,
+                  std::initializer_list<uint64_t> numbers, bool syncs) {
+  const std::string path = join_path(folder, name);
+  std::string bytes;
+  for (const uint64_t number : numbers) {
+    append_fixed(&bytes, number);
+    append_fixed(&bytes, ~number);
+  }
+  const OpenMode mode = env.is_name_taken(path) ? OpenMode::kReadWrite : OpenMode::kCreate;
+  const auto file = env.open_file(path, {.mode = mode});
+  if (file.ok() && (*file)->write(0, bytes).ok() && (!syncs || (*file)->sync().ok())) return;
+  // An outdated record could expire new keys, or cause one full copy after another.
+  remove_if_possible(env, path);
+  if (syncs) static_cast<void>(env.sync_folder(folder).ok());
+}
+
+uint64_t wall_clock_ms(const Engine& engine) {
+  return engine.env().wall_clock_us() / 1000;
+}
 
 // Deletes those of the keys that no commit has written since the snapshot.
 class UnchangedKeysGate final : public CommitGate {
@@ -85,26 +123,11 @@ Result<ReturningKeys> find_returning_keys(const Engine& engine, const Rewind& re
 }
 
 uint64_t recorded_time_ms(const Engine& engine) {
-  const Result<std::string> bytes =
-      read_file(engine.env(), join_path(engine.path(), kTimeFileName), kTimeFileBytes);
-  if (!bytes.ok()) return 0;
-  ByteReader in(*bytes);
-  const auto time_ms = in.fixed<uint64_t>();
-  return in.fixed<uint64_t>() == ~time_ms && in.ok() ? time_ms : 0;
+  return std::max(read_record<1>(engine, kTimeFileName)[0], engine.clock().expired_until_ms());
 }
 
 void record_time(const Engine& engine, uint64_t time_ms, bool syncs) {
-  Env& env = engine.env();
-  const std::string path = join_path(engine.path(), kTimeFileName);
-  std::string bytes;
-  append_fixed(&bytes, time_ms);
-  append_fixed(&bytes, ~time_ms);
-  const OpenMode mode = env.is_name_taken(path) ? OpenMode::kReadWrite : OpenMode::kCreate;
-  const auto file = env.open_file(path, {.mode = mode});
-  if (file.ok() && (*file)->write(0, bytes).ok() && (!syncs || (*file)->sync().ok())) return;
-  // An outdated record could expire new keys, or cause one full copy after another.
-  remove_if_possible(env, path);
-  if (syncs) static_cast<void>(env.sync_folder(engine.path()).ok());
+  write_record(engine.env(), engine.path(), kTimeFileName, {time_ms}, syncs);
 }
 
 bool announces_rewind(const Commit& commit) {
@@ -112,36 +135,91 @@ bool announces_rewind(const Commit& commit) {
 }
 
 ClockKeeper::ClockKeeper(Engine& engine) : engine_(engine) {
-  engine.clock().on_record_due([this] { best_effort([this] { record(kMinimumRewindMs); }); });
+  engine.clock().on_expired([this](uint64_t deadline_ms) { note_expired(deadline_ms); });
+}
+
+void ClockKeeper::open(uint64_t generation) {
+  ExpiryClock& clock = engine_.clock();
+  const std::lock_guard lock(record_mutex_);
+  const auto [time_ms, its_generation, sequence] = read_record<3>(engine_, kExpiryRecordName);
+  if (its_generation == generation && sequence <= engine_.last_visible())
+    clock.set_expired_until(std::max(time_ms, clock.expired_until_ms()));
+  // Until a deferred writer starts, the WAL keeps its generation.
+  if (!engine_.read_only()) generation_ = generation;
+  if (engine_.log_writer() != nullptr) adopt_generation();
+  const uint64_t expired_ms = clock.expired_until_ms();
+  if (!clock.follows()) return resume();
+  // A former primary may have dropped keys that its new primary still has.
+  if (expired_ms != 0 && generation_ != 0) record_time(engine_, recorded_time_ms(engine_));
+}
+
+void ClockKeeper::follow_log() {
+  const std::lock_guard lock(record_mutex_);
+  adopt_generation();
+}
+
+void ClockKeeper::adopt_generation() {
+  generation_ = engine_.log_writer()->segments().back().generation;
+  const uint64_t expired_ms = std::max(engine_.clock().expired_until_ms(), recorded_ms_);
+  if (expired_ms != 0) record(expired_ms, expired_ms > wall_clock_ms(engine_));
 }
 
 void ClockKeeper::resume() {
   ExpiryClock& clock = engine_.clock();
-  const uint64_t now_ms = clock.now_ms();
-  uint64_t recorded_ms = recorded_time_ms(engine_);
-  if (recorded_ms > now_ms + kMinimumRewindMs) {
-    engine_.log_warning(engine_.path() + ": the clock has gone back by " +
-                        std::to_string((recorded_ms - now_ms) / 1000) +
-                        " s; keys that had expired stay expired");
-    recorded_ms += kMinimumRewindMs;  // by which the record may lag
-    clock.advance_to(recorded_ms);
-  }
-  if (!engine_.read_only()) clock.set_record_due(recorded_ms + kMinimumRewindMs);
+  const uint64_t now_ms = wall_clock_ms(engine_);
+  if (clock.expired_until_ms() > now_ms + kMinimumRewindMs)
+    engine_.log_warning(engine_.path() + ": the clock has gone back; expired keys stay expired");
+  clock.advance_to(clock.expired_until_ms());
+  // A former primary's time shows what replicas may have dropped, but not that any key expired.
+  must_announce_ = engine_.has_history() && recorded_time_ms(engine_) > now_ms + kMinimumRewindMs;
 }
 
-void ClockKeeper::record(uint64_t lag_ms) {
+void ClockKeeper::close() {
+  if (engine_.is_inherited()) return;
+  const std::lock_guard lock(record_mutex_);
+  const uint64_t expired_ms = engine_.clock().expired_until_ms();
+  if (recorded_ms_ > expired_ms) record(expired_ms, false);
+}
+
+void ClockKeeper::record_in_copy(const std::string& folder, uint64_t generation,
+                                 SequenceNumber last) const {
+  const uint64_t expired_ms = engine_.clock().expired_until_ms();
+  if (expired_ms > wall_clock_ms(engine_))
+    write_record(engine_.env(), folder, kExpiryRecordName, {expired_ms, generation, last}, true);
+}
+
+// A scan may meet a million rising deadlines. So the records of a burst lead their deadlines by a
+// time that doubles, but never pass the clock.
+void ClockKeeper::note_expired(uint64_t deadline_ms) {
+  if (engine_.is_inherited()) return;
   ExpiryClock& clock = engine_.clock();
-  const std::unique_lock lock(record_mutex_, std::try_to_lock);
-  if (!lock.owns_lock() || clock.follows() || engine_.is_inherited()) return;
-  const uint64_t now_ms = clock.advance_to(engine_.env().wall_clock_us() / 1000);
-  if (!clock.is_record_due(now_ms + kMinimumRewindMs - lag_ms)) return;
-  record_time(engine_, now_ms);
-  clock.set_record_due(now_ms + kMinimumRewindMs);
+  const std::lock_guard lock(record_mutex_);
+  const uint64_t now_ms = clock.latest_ms();
+  // A reader from before a rewind still goes by the wrong time.
+  if (deadline_ms > now_ms || deadline_ms <= clock.expired_until_ms()) return;
+  if (deadline_ms > recorded_ms_) {
+    const uint64_t now_ns = engine_.env().monotonic_ns();
+    const bool is_burst = recorded_at_ns_ != 0 && now_ns - recorded_at_ns_ < kBurstPauseNs;
+    lead_ms_ = is_burst ? std::min(2 * lead_ms_ + 1, now_ms - deadline_ms) : 0;
+    recorded_at_ns_ = now_ns;
+    record(deadline_ms + lead_ms_, false);
+  }
+  clock.set_expired_until(deadline_ms);
+}
+
+void ClockKeeper::record(uint64_t time_ms, bool syncs) {
+  if (generation_ == 0 || engine_.clock().follows()) return;
+  recorded_ms_ = time_ms;
+  best_effort([&] {
+    write_record(engine_.env(), engine_.path(), kExpiryRecordName,
+                 {time_ms, generation_, engine_.last_visible()}, syncs);
+  });
 }
 
 bool ClockKeeper::must_rewind() const {
   const ExpiryClock& clock = engine_.clock();
-  return clock.latest_ms() > engine_.env().last_tick_us() / 1000 + kMinimumRewindMs &&
+  return (clock.latest_ms() > engine_.env().last_tick_us() / 1000 + kMinimumRewindMs ||
+          must_announce_) &&
          !clock.follows() && engine_.relay() == nullptr && !engine_.read_only() &&
          !engine_.is_inherited() && engine_.env().monotonic_ns() >= next_attempt_ns_;
 }
@@ -151,7 +229,8 @@ uint64_t ClockKeeper::rewind() {
   const std::lock_guard rewinding(rewind_mutex_);
   if (!must_rewind()) return 0;
   Env& env = engine_.env();
-  const Rewind step{engine_.now_ms(), env.wall_clock_us() / 1000};
+  const uint64_t from_ms = engine_.now_ms();
+  const Rewind step{from_ms, std::min(from_ms, wall_clock_ms(engine_))};
   if (const Status deleted = delete_returning_keys(engine_, step); !deleted.ok()) {
     next_attempt_ns_ = env.monotonic_ns() + kRewindRetryNs;
     engine_.log_warning("the clock went back, and expiry stands still: " + deleted.to_string());
@@ -159,9 +238,10 @@ uint64_t ClockKeeper::rewind() {
   }
   ExpiryClock& clock = engine_.clock();
   const std::lock_guard recording(record_mutex_);
-  if (clock.has_deadlines() || recorded_time_ms(engine_) != 0)
-    record_time(engine_, step.to_ms, true);
-  clock.set_record_due(step.to_ms + kMinimumRewindMs);
+  clock.set_expired_until(std::min(clock.expired_until_ms(), step.to_ms));
+  if (recorded_ms_ != 0) record(clock.expired_until_ms(), true);
+  if (recorded_time_ms(engine_) > step.to_ms) record_time(engine_, step.to_ms, true);
+  must_announce_ = false;
   clock.rewind_from(engine_.last_visible(), step.to_ms);
   return step.from_ms - step.to_ms;
 }

@@ -42,7 +42,8 @@ std::unique_ptr<UserCursor> Engine::new_cursor(const CursorBoundsView& bounds,
   const ReadPoint point = views_.read_point(snapshot);
   return std::make_unique<UserCursor>(
       *point.view, point.visible, now_ms != 0 ? now_ms : context_.clock.now_ms_at(point.visible),
-      bounds, &views_.source_pool(), triggers_.scan_listener(), &commits_.empty_stretches());
+      bounds, &views_.source_pool(), triggers_.scan_listener(), &commits_.empty_stretches(),
+      &context_.clock);
 }
 
 Result<uint64_t> Engine::estimate_entries(std::string_view from, std::string_view to) const {
@@ -204,6 +205,7 @@ Status Engine::checkpoint(const std::string& destination, CheckpointLog log) con
   };
   CheckpointInfo info;
   ASHLAR_TRY(write_checkpoint(folder->path(), place, &info, log));
+  clock_keeper_.record_in_copy(folder->path(), info.copy_generation, info.last_sequence);
   return folder->publish();
 }
 

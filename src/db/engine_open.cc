@@ -192,11 +192,11 @@ Status Engine::open_folder(uint64_t log_limit, Role role) {
     ASHLAR_TRY(recover(log_limit, role));
   } else {
     ASHLAR_TRY(clear_free_folder(context_.env, context_.path));
-    if (role == Role::kLeader) clock_keeper_.resume();
     ASHLAR_TRY(commits_.begin(versions_));
     ASHLAR_TRY(new_recovery().create_database());
   }
   views_.make_visible(commits_.last_sequence());
+  clock_keeper_.open(log_.replayed().generation);
   if (role == Role::kLeader && !read_only()) ASHLAR_TRY(begin_epoch_at_opening());
   if (!read_only()) begin_history_if_asked(*this);
   counters_.bytes_at_opening = stored_bytes_of(*views_.current());
@@ -236,7 +236,6 @@ Status Engine::recover(uint64_t log_limit, Role role) {
   ASHLAR_TRY(versions_.recover(!read_only(), may_defer));
   if (next_expiry_ms(*versions_.current()) != 0 || has_collection_format())
     context_.clock.note_deadline();
-  if (role == Role::kLeader) clock_keeper_.resume();
   ASHLAR_TRY(commits_.begin(versions_));
   Recovery recovery = new_recovery(log_limit);
   ASHLAR_TRY_ASSIGN(LogEnd end, recovery.recover_log());
@@ -273,6 +272,7 @@ Status Engine::start_deferred_writing(const LogEnd& end) {
     if (started.ok()) started = new_recovery().resume_log(end);
     if (!started.ok() && log_.writer() != nullptr)
       started = Status::io_error(std::string(started.message()));
+    if (started.ok()) clock_keeper_.follow_log();
     if (started.ok()) start_background_work();
   } catch (const std::bad_alloc&) {
     if (log_.writer() != nullptr) health_.fail_for_memory();
@@ -348,6 +348,7 @@ Status Engine::shut_down() {
   reclaimer_.wake();
   tasks_.stop();
   LogWriter* const writer = log_.writer();
+  clock_keeper_.close();
   if (writer == nullptr) return {};
   if (health_.has_failed()) return health_.refuse_write();
   ASHLAR_TRY(writer->check_open_segments());

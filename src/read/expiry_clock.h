@@ -26,10 +26,7 @@ class ExpiryClock {
   uint64_t now_ms() {
     if (follows_.load(std::memory_order_relaxed)) [[unlikely]]
       return estimate_ms();
-    const uint64_t now = advance_to(env_.wall_clock_us() / 1000);
-    if (is_record_due(now)) [[unlikely]]
-      record_();
-    return now;
+    return advance_to(env_.wall_clock_us() / 1000);
   }
   // For a reader at that sequence, who may not see the deletions of the last rewind_from().
   uint64_t now_ms_at(SequenceNumber visible) {
@@ -72,12 +69,17 @@ class ExpiryClock {
   void note_deadline() {
     if (!has_deadlines()) has_deadlines_ = true;
   }
-  // If one has, now_ms() calls `record` before it returns a time after the one that is due.
-  void on_record_due(std::function<void()> record) { record_ = std::move(record); }
-  void set_record_due(uint64_t time_ms) { record_due_ms_ = time_ms; }
-  bool is_record_due(uint64_t time_ms) const {
-    return has_deadlines() && time_ms > record_due_ms_.load(std::memory_order_relaxed);
+
+  // The latest deadline that a read or a compaction has treated as passed; 0 if there is none.
+  uint64_t expired_until_ms() const { return expired_until_ms_.load(std::memory_order_acquire); }
+  void set_expired_until(uint64_t time_ms) { expired_until_ms_ = time_ms; }
+  // To be called with the expiry field of an entry that is not live, before anything depends on
+  // that. Unless the clock follows, a later deadline goes to the listener, which is to set it.
+  void note_expired(uint64_t expiry) const {
+    if (deadline_of(expiry) > expired_until_ms() && !follows() && listener_) [[unlikely]]
+      listener_(deadline_of(expiry));
   }
+  void on_expired(std::function<void(uint64_t)> listener) { listener_ = std::move(listener); }
 
  private:
   static constexpr int64_t kNoOffset = INT64_MIN;
@@ -88,8 +90,8 @@ class ExpiryClock {
   std::atomic<uint64_t> latest_ms_{0};
   std::atomic<bool> follows_{false};
   std::atomic<bool> has_deadlines_{false};
-  std::atomic<uint64_t> record_due_ms_{UINT64_MAX};
-  std::function<void()> record_;
+  std::atomic<uint64_t> expired_until_ms_{0};
+  std::function<void(uint64_t)> listener_;
   std::atomic<SequenceNumber> rewound_sequence_{0};
   std::atomic<uint64_t> rewound_from_ms_{0};
   std::atomic<uint64_t> reported_ms_{0};  // 0: none yet

@@ -108,8 +108,10 @@ Status PointReader::bring(const ReadView& view, std::string_view key, SequenceNu
   if (entry.kind != EntryKind::kSet) return Status::no_such_key();
   if (entry.expires_at_ms != 0) {
     if (!entry.is_live(now_ms != 0 ? now_ms : clock_.now_ms_at(visible)) &&
-        !ASHLAR_MUTANT("get-ignores-expiry"))
+        !ASHLAR_MUTANT("get-ignores-expiry")) {
+      clock_.note_expired(entry.expires_at_ms);
       return Status::no_such_key();
+    }
     if (marks_head(entry.expires_at_ms)) return bring_head(view, key, visible, entry, found);
   }
   return bring_unexpired(view, key, visible, entry, found->wants_value, found);

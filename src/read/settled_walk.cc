@@ -147,6 +147,7 @@ SettledWalk::Outcome SettledWalk::find_next(Entry* entry) {
     entry->value = newer->value;
     expires_at_ms_ = newer->expires_at_ms;
     if (newer->is_live(wanted_.now_ms)) return Outcome::kShown;
+    if (wanted_.clock != nullptr) wanted_.clock->note_expired(newer->expires_at_ms);
     ++dead_;
   }
 }

@@ -10,6 +10,7 @@
 
 #include "ashlar/range.h"
 #include "compaction/merging_iterator.h"
+#include "read/expiry_clock.h"
 #include "table/settled_reader.h"
 #include "version/version.h"
 
@@ -32,6 +33,7 @@ class SettledWalk {
     uint64_t limit;
     SequenceNumber visible;
     uint64_t now_ms;
+    const ExpiryClock* clock = nullptr;  // is told of expired entries
   };
 
   // The children of `merged` are those of memtables, which show only what is visible, and then of

@@ -33,7 +33,8 @@ constexpr uint64_t kCollectionSwitchDiscount = 16;
 
 UserCursor::UserCursor(const ReadView& view, SequenceNumber visible, uint64_t now_ms,
                        const CursorBoundsView& bounds, SourcePool* pool,
-                       const ScanListener& listener, EmptyStretches* empty)
+                       const ScanListener& listener, EmptyStretches* empty,
+                       const ExpiryClock* clock)
     : pool_(*pool),
       sources_(pool->take(view, visible, bounds.reverse)),
       view_(sources_->view()),
@@ -42,6 +43,7 @@ UserCursor::UserCursor(const ReadView& view, SequenceNumber visible, uint64_t no
       walk_(sources_->walk()),
       visible_(visible),
       now_ms_(now_ms),
+      clock_(clock),
       reverse_(bounds.reverse),
       limit_(bounds.limit),
       expected_(bounds.expected),
@@ -108,7 +110,7 @@ void UserCursor::start(std::string_view from, std::string_view to) {
 bool UserCursor::start_walk(std::string_view from) {
   if (keys_only_ || !sources_->reusable() || !deleted_.empty() || escape_bytes_ != 0) return false;
   walks_ = true;
-  return follow_walk(walk_.begin({from, far_bound_, left_, visible_, now_ms_}, &entry_));
+  return follow_walk(walk_.begin({from, far_bound_, left_, visible_, now_ms_, clock_}, &entry_));
 }
 
 inline bool UserCursor::follow_walk(SettledWalk::Outcome outcome) {

@@ -15,6 +15,7 @@
 #include "base/recycled.h"
 #include "read/deleted_ranges.h"
 #include "read/empty_stretches.h"
+#include "read/expiry_clock.h"
 #include "read/range_sources.h"
 
 namespace ashlar {
@@ -66,12 +67,12 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   // Told when a cursor ends that met any of these, or more than one run.
   using ScanListener = std::function<void(const Report& report)>;
 
-  // `view` is to be held until the call returns, and the bounds' keys as long; `pool`, `listener`
-  // and `empty` must outlive the cursor. `visible`: the sequence to read at. `now_ms`: the time by
-  // which entries are expired.
+  // `view` is to be held until the call returns, and the bounds' keys as long; `pool`, `listener`,
+  // `empty` and `clock` must outlive the cursor. `visible`: the sequence to read at. `now_ms`: the
+  // time by which entries are expired; `clock` is told of those.
   UserCursor(const ReadView& view, SequenceNumber visible, uint64_t now_ms,
              const CursorBoundsView& bounds, SourcePool* pool, const ScanListener& listener,
-             EmptyStretches* empty);
+             EmptyStretches* empty, const ExpiryClock* clock = nullptr);
   ~UserCursor() override;
 
   void next() override;
@@ -137,7 +138,9 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   }
   // Whether the version is what a reader sees of its key, and not deleted or expired.
   bool is_live(const EntryView& entry) const {
-    return entry.is_live(now_ms_) && (deleted_.empty() || !is_range_deleted(entry));
+    if (entry.is_live(now_ms_)) return deleted_.empty() || !is_range_deleted(entry);
+    if (clock_ != nullptr) clock_->note_expired(entry.expires_at_ms);
+    return false;
   }
   bool is_range_deleted(const EntryView& entry) const;
   // Whether a live entry with this expiry field is a head that is left out; records it if so.
@@ -209,6 +212,7 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   bool walks_ = false;  // and entries_ is not used
   const SequenceNumber visible_;
   const uint64_t now_ms_;
+  const ExpiryClock* const clock_;
   const bool reverse_;
   const uint64_t limit_;
   const uint64_t expected_;

@@ -84,7 +84,10 @@ Status make_checkpoint(Engine& engine, const std::string& folder, CheckpointLog 
   // Then there is little WAL to copy, and to replay.
   if (Status flushed = engine.flush(); !flushed.is(StatusCode::kNoSpace)) ASHLAR_TRY(flushed);
   ASHLAR_TRY(engine.env().create_folder(std::string(parent_folder(folder))));
-  return engine.checkpoint(folder, log);
+  ASHLAR_TRY(engine.checkpoint(folder, log));
+  // A replica goes by the clock of its primary.
+  remove_if_possible(engine.env(), join_path(folder, kExpiryRecordName));
+  return {};
 }
 
 Status receive_file(Env& env, const std::string& folder, ChannelReader* channel,

@@ -67,6 +67,11 @@ Status wrong_type() {
   return {StatusCode::kWrongType, "Operation against a key holding the wrong kind of value"};
 }
 
+void Store::note_expiry(uint64_t at_ms) {
+  has_met_recent_expiry_ |= at_ms > doubted_after_ms_;
+  if (is_local()) transaction_.engine().clock().note_expired(at_ms);
+}
+
 uint64_t Store::now_ms() const {
   return is_local() ? transaction_.now_ms() : backend_->now_ms();
 }

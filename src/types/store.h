@@ -108,7 +108,7 @@ class Store {
   void doubt_expiries_after(uint64_t time_ms) { doubted_after_ms_ = time_ms; }
   bool has_met_recent_expiry() const { return has_met_recent_expiry_; }
   // The same for a part of a value that the caller has found expired.
-  void note_expiry(uint64_t at_ms) { has_met_recent_expiry_ |= at_ms > doubted_after_ms_; }
+  void note_expiry(uint64_t at_ms);
 
   // From now on, lowers *first_ms to the deadline of each key that is found, and of its fields.
   void record_deadlines(uint64_t* first_ms) { first_deadline_ms_ = first_ms; }

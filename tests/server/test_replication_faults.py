@@ -401,9 +401,9 @@ def test_a_replica_that_missed_the_wrong_time_equals_its_primary(
     replica.stop()
     clock.shift(3600)
     assert ask(primary, "ASH.COMPACT") == "OK"
-    record = primary.dir / ".time"
+    record = primary.dir / ".expired"
     wait_until(lambda: record.exists() and
-               int.from_bytes(record.read_bytes()[:8], "little") / 1000 > time.time() + 3000)
+               int.from_bytes(record.read_bytes()[:8], "little") / 1000 > time.time() + 300)
     if restarts:
         primary.kill()
         primary.start()

@@ -97,6 +97,7 @@ JobContext JobRunner::make_job_context() {
       .large_value_bytes = large_value_bytes(pools_.plan.memtable_bytes),
       .largest_table_bytes = pools_.plan.largest_table_bytes,
       .value_file_bytes = pools_.plan.value_file_bytes,
+      .note_expired = [this](uint64_t expiry) { context_.clock.note_expired(expiry); },
   };
 }
 

@@ -50,6 +50,7 @@ class LogCopy {
   bool begun() const { return writer_ != nullptr; }
   SequenceNumber last() const { return last_; }
   uint64_t end() const { return end_; }
+  uint64_t generation() const { return writer_->segments().back().generation; }
 
   Status add(const LogFrame& frame) {
     if (!begun()) ASHLAR_TRY(begin(frame.sequence));
@@ -167,6 +168,7 @@ Status copy_database(const CheckpointSource& source, const std::string& folder,
   hold.reset();
   if (!copy.begun()) ASHLAR_TRY(copy.begin(last_in_tables + 1));
   info->last_sequence = copy.last();
+  info->copy_generation = copy.generation();
   uint64_t synced = 0;
   ASHLAR_TRY(copy.finish(&synced));
   ASHLAR_TRY(place_files(*frozen.version, place));

@@ -25,9 +25,10 @@ struct CheckpointFile {
 // The moment of a checkpoint.
 struct CheckpointInfo {
   SequenceNumber last_sequence = 0;
-  uint64_t log_position = 0;  // where the original's log goes on
-  uint64_t taken_us = 0;      // no commit in it is younger
-  uint64_t database_id = 0;   // the original's
+  uint64_t log_position = 0;     // where the original's log goes on
+  uint64_t taken_us = 0;         // no commit in it is younger
+  uint64_t database_id = 0;      // the original's
+  uint64_t copy_generation = 0;  // of the copy's log
   // The caller may set it. It is called once no later commit can become part of the checkpoint.
   std::function<void()> on_moment;
 };

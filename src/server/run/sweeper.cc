@@ -103,8 +103,6 @@ std::chrono::nanoseconds Sweeper::step() {
   const Shard::Lease lease = shard_.try_lease();
   if (!lease || !may_commit()) return kSweepInterval;
   correct_expiry_clock(server_, shard_);
-  // Early, so that no event loop has to write the record.
-  shard_.engine().clock_keeper().record(kMinimumRewindMs / 2);
   if (!walk || walk->opening != shard_.openings) {
     if (!is_due()) return kSweepInterval;
     walk = Walk{.opening = shard_.openings,
