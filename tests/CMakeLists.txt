@@ -81,6 +81,8 @@ ashlar_test(host_folder IN feature_tests)
 ashlar_test(kill IN threaded_tests)
 ashlar_long_test(kill ASHLAR_CYCLES=50)
 ashlar_test(lock_wait IN feature_tests)
+ashlar_test(memory_database IN threaded_tests)
+target_link_libraries(memory_database_test PRIVATE GTest::gmock)
 # A program of its own, as it measures the resident memory of its process.
 ashlar_test(metadata_memory)
 ashlar_test(metamorphic IN fault_tests)

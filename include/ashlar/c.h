@@ -113,6 +113,18 @@ typedef struct ashlar_options {
 
 ashlar_status ashlar_open(const char* path, const ashlar_options* options, ashlar_db** db);
 
+// See Database::memory() in ashlar/database.h.
+typedef struct ashlar_memory_options {
+  uint64_t size_limit;   // bytes, at least 4 MiB; 0: a quarter of the available memory
+  size_t memory_budget;  // bytes, at least 16 MiB; 0: a quarter of the size limit
+  // As in ashlar_options.
+  void (*log)(void* context, int level, const char* message, size_t message_size);
+  void* log_context;
+} ashlar_memory_options;
+
+// Creates an empty database that has no files, and ends when it is closed.
+ashlar_status ashlar_memory(const ashlar_memory_options* options, ashlar_db** db);
+
 // See ashlar/connect.h. The strings are optional.
 typedef struct ashlar_connect_options {
   ashlar_options database;

@@ -104,6 +104,23 @@ class Database {
   //   kIoError          the server cannot be reached, or the folder may not be written.
   static Result<std::unique_ptr<Database>> connect(Text target, const ConnectOptions& options = {});
 
+  struct MemoryOptions {
+    // Bytes that the stored data, the indexes and the write-ahead log may take; at least 4 MiB.
+    // Unset: a quarter of the memory that the process may use.
+    std::optional<uint64_t> size_limit{};
+    // As Options::memory_budget, in addition to the size limit. Unset: a quarter of that limit, and
+    // at least Options::kMinimumMemoryBudget.
+    std::optional<std::size_t> memory_budget{};
+    Logger logger{};
+    EventListener listener{};
+  };
+  // Creates an empty database that has no files, and ends with this object. Every call works as on
+  // a folder, but no durability keeps the data; checkpoint() and backup() save them to disk. At the
+  // size limit, writes fail with kNoSpace, while reads and deletions go on. path() is ":memory:".
+  //   kInvalidArgument  an option is out of range.
+  static Result<std::unique_ptr<Database>> memory(const MemoryOptions& options);
+  static Result<std::unique_ptr<Database>> memory();
+
   // Waits for background work to end and gives up the folder; everything acknowledged is on disk
   // then. If a range, feed, pinned value or open transaction is left, the database is only synced,
   // with a warning. It stays open until the last of them is gone, and Options::logger, listener and

@@ -685,7 +685,7 @@ Status Database::checkpoint(Text destination) const {
   if (engine_ == nullptr) {
     return parts_->delegate->perform({.method = Method::kCheckpoint, .key = destination});
   }
-  ASHLAR_TRY(check_folder_path(destination, &engine_->env()).status());
+  ASHLAR_TRY(check_folder_path(destination, &engine_->env().env_for_copies()).status());
   return engine_->checkpoint(std::string(destination));
 }
 

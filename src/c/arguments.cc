@@ -6,6 +6,17 @@
 #include "base/try.h"
 
 namespace ashlar::c {
+namespace {
+
+template <typename Given>
+Logger logger_of(const Given& given) {
+  if (given.log == nullptr) return {};
+  return [log = given.log, context = given.log_context](LogLevel level, std::string_view message) {
+    log(context, static_cast<int>(level), message.data(), message.size());
+  };
+}
+
+}  // namespace
 
 Status null_argument(const char* name) {
   return Status::invalid_argument(std::string(name) + " is NULL");
@@ -108,12 +119,15 @@ Result<Options> open_options(const ashlar_options& given) {
   ASHLAR_TRY_ASSIGN(options.lock_wait, duration(given.lock_wait_ms, "lock_wait_ms"));
   options.log_retention = given.log_retention;
   options.log_archive = optional_text(given.log_archive);
-  if (given.log != nullptr) {
-    options.logger = [log = given.log, context = given.log_context](LogLevel level,
-                                                                    std::string_view message) {
-      log(context, static_cast<int>(level), message.data(), message.size());
-    };
-  }
+  options.logger = logger_of(given);
+  return options;
+}
+
+Database::MemoryOptions memory_options(const ashlar_memory_options& given) {
+  Database::MemoryOptions options;
+  if (given.size_limit != 0) options.size_limit = given.size_limit;
+  if (given.memory_budget != 0) options.memory_budget = given.memory_budget;
+  options.logger = logger_of(given);
   return options;
 }
 

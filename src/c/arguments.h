@@ -63,6 +63,7 @@ inline const Snapshot* snapshot_of(const ashlar_snapshot* snapshot) {
 }
 
 Result<Options> open_options(const ashlar_options& given);
+Database::MemoryOptions memory_options(const ashlar_memory_options& given);
 Result<ReadOptions> read_options(const ashlar_snapshot* snapshot);
 Result<WriteOptions> write_options(const ashlar_write_options* options);
 

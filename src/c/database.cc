@@ -31,6 +31,14 @@ ashlar_status ashlar_open(const char* path, const ashlar_options* options, ashla
   });
 }
 
+ashlar_status ashlar_memory(const ashlar_memory_options* options, ashlar_db** db) {
+  return produce(db, [&]() -> Result<ashlar_db*> {
+    auto handle = std::make_unique<ashlar_db>();
+    ASHLAR_TRY_ASSIGN(handle->database, Database::memory(memory_options(or_defaults(options))));
+    return handle.release();
+  });
+}
+
 ashlar_status ashlar_close(ashlar_db* db) {
   if (db == nullptr || db->is_inherited()) return ASHLAR_OK;
   // The code must be ASHLAR_BUSY even if there is no memory for the message, and only then.

@@ -299,7 +299,7 @@ Status verify_one(Env& env, const std::string& folder, uint64_t number, const Ba
 
 Result<BackupInfo> write_backup(const Engine& engine, const std::string& folder,
                                 BackupHooks hooks) {
-  return write_backup(engine.env(), engine.path(), folder,
+  return write_backup(engine.env().env_for_copies(), engine.path(), folder,
                       [&](const std::string& own, const PlaceCheckpointFile& place,
                           CheckpointInfo* info) -> Status {
                         info->on_moment = hooks.on_moment;

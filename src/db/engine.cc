@@ -194,14 +194,14 @@ bool Engine::is_outdated() const {
 }
 
 Status Engine::checkpoint(const std::string& destination, CheckpointLog log) const {
-  ASHLAR_TRY_ASSIGN(const auto folder,
-                    NewFolder::create(context_.env, destination,
-                                      {.privacy = Privacy::of(context_.env, context_.path)}));
+  Env& env = context_.env.env_for_copies();
+  ASHLAR_TRY_ASSIGN(
+      const auto folder,
+      NewFolder::create(env, destination, {.privacy = Privacy::of(context_.env, context_.path)}));
   const auto place = [&](const CheckpointFile& file) {
     const std::string to = join_path(folder->path(), file.name);
-    return context_.env.link(file.source, to).ok()
-               ? Status()
-               : copy_file(context_.env, file.open, to).status();
+    const bool is_linked = &env == &context_.env && env.link(file.source, to).ok();
+    return is_linked ? Status() : copy_file(env, file.open, to).status();
   };
   CheckpointInfo info;
   ASHLAR_TRY(write_checkpoint(folder->path(), place, &info, log));

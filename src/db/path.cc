@@ -42,7 +42,7 @@ bool is_address(std::string_view name) {
 // Returns an empty text if the name is ordinary.
 std::string_view advice_on(std::string_view name) {
   if (name.find(":memory:") != std::string_view::npos) {
-    return "Ashlar has no in-memory mode; use a temporary folder.";
+    return "For an in-memory database, call memory() of the library.";
   }
   if (name.starts_with("file:")) return "Ashlar takes a path without 'file:'.";
   if (name == "~") return "Ashlar does not expand '~' to the home folder.";

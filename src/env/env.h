@@ -208,6 +208,11 @@ class Env {
   // quota may allow fewer. UINT64_MAX if that is not known.
   virtual uint64_t free_bytes(const std::string& /*folder*/) { return UINT64_MAX; }
 
+  // Says what is full when a write gets no space, and what to do about it.
+  virtual std::string describe_full_volume(const std::string& folder) {
+    return folder + ": No space left on device, except for deleting data";
+  }
+
   virtual CacheIdentity cache_identity(const std::string& /*folder*/) { return {}; }
 
   // Bytes of memory that the process may use, the system's or as many as it is limited to; 0 if
@@ -232,6 +237,9 @@ class Env {
   virtual uint64_t last_monotonic_tick_ns() { return monotonic_ns(); }
   virtual void sleep(std::chrono::microseconds duration) = 0;
   virtual uint64_t random() = 0;  // 64 bits, not predictable in the real world
+
+  // Where checkpoints and backups of this Env's databases are written.
+  virtual Env& env_for_copies() { return *this; }
 
   // A set of lanes of its own for each database. Throws std::system_error if it gets no threads.
   virtual std::unique_ptr<Executor> new_executor() = 0;

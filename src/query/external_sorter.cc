@@ -74,7 +74,8 @@ Status ExternalSorter::spill() {
 }
 
 Result<SortRunWriter> ExternalSorter::new_run() const {
-  if (engine_.read_only()) return SortRunWriter::create_unnamed(engine_.env());
+  if (engine_.read_only() || engine_.hosting().memory_env != nullptr)
+    return SortRunWriter::create_unnamed(engine_.env());
   return SortRunWriter::create(engine_.env(), engine_.path());
 }
 

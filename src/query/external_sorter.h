@@ -18,8 +18,8 @@ namespace ashlar {
 //
 // Memory: starts with kLeastBytes and takes more while the engine's budget has it, up to a
 // sixteenth of the budget. Temporary files lie in the database's folder and go with the sorter;
-// those of a process that died are removed when the database is opened. A read-only database
-// spills to unnamed files in the temporary folder instead. Threads: one at a time.
+// those of a process that died are removed when the database is opened. A read-only database, and
+// one in memory, spills to its Env's temporary files instead. Threads: one at a time.
 class ExternalSorter {
  public:
   static constexpr std::size_t kLeastBytes = std::size_t{256} << 10;

@@ -116,7 +116,7 @@ Status LogWriter::resize_blank(Blank* blank, uint64_t bytes) {
   if (resized.bytes == old.bytes) return {};
   // A failing allocation holds all free space for a moment, and would make running jobs fail.
   if (resized.bytes > old.bytes && resized.bytes - old.bytes > env_.free_bytes(folder_)) {
-    return Status::no_space(folder_ + ": No space left on device, except for deleting data");
+    return Status::no_space(env_.describe_full_volume(folder_));
   }
   if (resized.bytes == 0) {
     remove_segment(std::exchange(resized.number, 0));

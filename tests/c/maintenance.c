@@ -126,7 +126,26 @@ static void a_killed_process_keeps_its_commits(ashlar_db* db) {
   (void)db;
 }
 
+static void a_database_in_memory_follows_its_options(ashlar_db* db) {
+  enum { TOO_LARGE = 5 << 20 };
+  ashlar_db* memory;
+  char* const large = calloc(TOO_LARGE, 1);
+  INVALID(ashlar_memory(NULL, NULL));
+  INVALID(ashlar_memory(&(ashlar_memory_options){.size_limit = 1}, &memory));
+  INVALID(ashlar_memory(&(ashlar_memory_options){.memory_budget = 1}, &memory));
+  OK(ashlar_memory(&(ashlar_memory_options){.size_limit = 4 << 20}, &memory));
+  OK(ashlar_set(memory, BYTES("a"), BYTES("1"), NULL));
+  for (size_t i = 0; i < TOO_LARGE; ++i) large[i] = (char)(rand() >> 8);
+  RETURNS(ASHLAR_NO_SPACE, ashlar_set(memory, BYTES("b"), large, TOO_LARGE, NULL));
+  MESSAGE_HAS("size limit of 4194304 bytes");
+  free(large);
+  EQUALS("a=1", contents(memory));
+  EQUALS("", contents(db));
+  OK(ashlar_close(memory));
+}
+
 void run_maintenance_tests(void) {
+  RUN(a_database_in_memory_follows_its_options);
   RUN(open_follows_its_options);
   RUN(statistics_are_json);
   RUN(warnings_reach_the_log_callback);

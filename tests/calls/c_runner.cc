@@ -193,12 +193,13 @@ std::optional<Json> run_other(ashlar_db* db, const Case& c) {
 
 }  // namespace
 
-std::optional<Json> run_in_c(const std::string& target, bool connects, const Case& c) {
+std::optional<Json> run_in_c(const std::string& target, const std::string& how, const Case& c) {
   static const std::unique_ptr<ashlar_db, decltype(&ashlar_close)> db(
       [&] {
         ashlar_db* opened = nullptr;
-        must(connects ? ashlar_connect(target.c_str(), nullptr, &opened)
-                      : ashlar_open(target.c_str(), nullptr, &opened));
+        if (how == "open") must(ashlar_open(target.c_str(), nullptr, &opened));
+        if (how == "connect") must(ashlar_connect(target.c_str(), nullptr, &opened));
+        if (how == "memory") must(ashlar_memory(nullptr, &opened));
         return opened;
       }(),
       ashlar_close);

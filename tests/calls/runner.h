@@ -62,6 +62,6 @@ std::optional<Json> run_in_cpp(Database& db, const Case& given, bool in_transact
 namespace header {
 std::optional<Json> run_in_header(Db& db, const Case& given, bool in_transaction);
 }  // namespace header
-std::optional<Json> run_in_c(const std::string& target, bool connects, const Case& given);
+std::optional<Json> run_in_c(const std::string& target, const std::string& how, const Case& given);
 
 }  // namespace ashlar::calls

@@ -255,6 +255,39 @@ function connect(target, options) {
   return open(isServer ? target.href : target, { ...given, connect: true });
 }
 
+// Takes over a database that memory() has created. It can be opened only once.
+class MemoryLevel extends AshlarLevel {
+  #handle;
+
+  constructor(handle, encodings) {
+    super(":memory:", encodings);
+    this.#handle = handle;
+  }
+
+  async _open() {
+    if (this.#handle === 0) throw invalid("a database in memory ends when it is closed");
+    this[kHandle] = this.#handle;
+    this.#handle = 0;
+  }
+}
+
+async function memory(options) {
+  checkCount("memory", arguments, 1);
+  const { sizeLimit, memoryBudget, ...encodings } =
+    knownOptions(options, ["sizeLimit", "memoryBudget", "keyEncoding", "valueEncoding"]);
+  const bytes = (value, name) => (value === undefined ? undefined : wholeNumber(value, name));
+  const handle = native.create();
+  try {
+    await native.memory(handle, bytes(sizeLimit, "sizeLimit"), bytes(memoryBudget, "memoryBudget"));
+    const db = new MemoryLevel(handle, encodings);
+    await db.open();
+    return db;
+  } catch (error) {
+    await native.close(handle);
+    throw error;
+  }
+}
+
 async function restoreBackup(backups, destination, options) {
   checkCount("restoreBackup", arguments, 3);
   const number = wholeNumber(knownOptions(options, ["number"]).number ?? 0, "number");
@@ -274,4 +307,4 @@ function newId() {
 
 const words = (given) => native.words(text(given, "the text"));
 
-module.exports = { AshlarLevel, connect, newId, open, restoreBackup, words };
+module.exports = { AshlarLevel, connect, memory, newId, open, restoreBackup, words };

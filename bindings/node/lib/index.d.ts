@@ -429,6 +429,18 @@ export declare function connect<K = string, V = string>(
 export declare function open<K = string, V = string>(
   location: Location, options?: DatabaseOptions<K, V>): Promise<AshlarLevel<K, V>>;
 
+export interface MemoryOptions<K, V>
+  extends Pick<DatabaseOptions<K, V>, "keyEncoding" | "valueEncoding"> {
+  /** Bytes of stored data; at least 4 MiB. The default is a quarter of the machine's memory. */
+  sizeLimit?: number | undefined;
+  /** Bytes for caches and buffers; at least 16 MiB. The default is a quarter of `sizeLimit`. */
+  memoryBudget?: number | undefined;
+}
+
+/** Creates an empty database that has no files, and ends when it is closed. */
+export declare function memory<K = string, V = string>(
+  options?: MemoryOptions<K, V>): Promise<AshlarLevel<K, V>>;
+
 /** 24 hexadecimal digits that sort by the time of the call. */
 export declare function newId(): string;
 

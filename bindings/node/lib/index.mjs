@@ -2,6 +2,6 @@
 import ashlar from "./index.js";
 
 export const {
-  AshlarLevel, connect, makeKey, newId, open, restoreBackup, splitKey, words,
+  AshlarLevel, connect, makeKey, memory, newId, open, restoreBackup, splitKey, words,
 } = ashlar;
 export default ashlar;

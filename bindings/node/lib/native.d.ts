@@ -61,6 +61,8 @@ export function checkConflict(message: string, keys: Bytes[]): void;
 export function checkFolderPath(path: string): string;
 export function create(): Handle;
 export function open(database: Handle, path: string, settings: OpenSettings): Promise<void>;
+export function memory(database: Handle, sizeLimit: number | undefined,
+  memoryBudget: number | undefined): Promise<void>;
 export function connect(database: Handle, target: string, settings: OpenSettings,
   connection: ConnectSettings): Promise<void>;
 export function close(database: Handle): Promise<void>;

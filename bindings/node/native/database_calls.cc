@@ -74,6 +74,18 @@ napi_value open_store(const Call& call) {
   });
 }
 
+// (database, size limit or undefined, memory budget or undefined)
+napi_value memory_store(const Call& call) {
+  Database::MemoryOptions options;
+  if (!call[1].is_undefined()) options.size_limit = call[1].integer();
+  if (!call[2].is_undefined()) options.memory_budget = call[2].integer();
+  const Source& source = call.source();
+  return source.submit(kSlowQueue, [source, options] {
+    source.store->database = require(Database::memory(options));
+    return Reply();
+  });
+}
+
 // (database, target, options, options of the connection)
 napi_value connect_store(const Call& call) {
   const Value given = call[3];
@@ -252,6 +264,7 @@ std::span<const Export> database_exports() {
       {"checkFolderPath", check_path},
       {"create", create_store},
       {"open", open_store},
+      {"memory", memory_store},
       {"connect", connect_store},
       {"close", close_store},
       {"snapshot", take_snapshot},

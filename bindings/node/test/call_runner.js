@@ -75,7 +75,8 @@ async function outcomeOf(db, { call, arguments: given }, inTransaction) {
 async function main(how, target, inTransaction) {
   const warnings = [];
   process.removeAllListeners("warning").on("warning", ({ message }) => warnings.push(message));
-  const db = await ashlar[how](target, { valueEncoding: "json" });
+  const options = { valueEncoding: "json" };
+  const db = await (how === "memory" ? ashlar.memory(options) : ashlar[how](target, options));
   for (const line of fs.readFileSync(0, "utf8").trim().split("\n")) {
     const outcome = await outcomeOf(db, JSON.parse(line), inTransaction);
     await nextTurn();

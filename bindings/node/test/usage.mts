@@ -1,6 +1,6 @@
 // Must compile under tsc --strict, as an ES module and as CommonJS. It is not run.
 import type { AbstractLevel } from "abstract-level";
-import { AshlarLevel, open, restoreBackup, type Transaction } from "ashlar";
+import { AshlarLevel, memory, open, restoreBackup, type Transaction } from "ashlar";
 
 interface User {
   name: string;
@@ -34,6 +34,7 @@ export async function use(): Promise<unknown[]> {
   (await db.updateOne("user:", {}, { age: 2 }))?.value.nmae;
   const entries: Array<[string, User]> = [...db.entriesSync({ gte: "user:" })];
   const groups = await db.group("user:", { by: "name", values: { mean: { $avg: "age" } } });
+  await (await memory<string, number>({ sizeLimit: 2 ** 24, valueEncoding: "json" })).put("n", 1);
   const taken: Date = (await restoreBackup("backups", "restored")).takenAt;
   const bytes: number = await db.approximateSize("user:", "user;");
   for await (const { changes } of db.changes({ prefix: "user:", after: db.changes().token })) {

@@ -18,7 +18,7 @@ with _explaining_missing_libraries():
 from ._backups import list_backups, restore_backup, verify_backups
 from ._changes import Change, ChangeFeed, ChangeSet
 from ._codec import encode_common
-from ._database import Database, connect, open
+from ._database import Database, connect, memory, open
 from ._documents import Documents
 from ._errors import (
     AbortedError, BusyError, ClosedError, ConflictError, CorruptionError, DecodeError,
@@ -49,8 +49,8 @@ __all__ = [
     "MISSING", "NoSpaceError", "NotFoundError", "OutOfMemoryError", "Pair", "PathWarning",
     "ReadOnlyError", "Snapshot", "StorageError", "Store", "TooLargeError", "Transaction",
     "TransactionWarning", "UncertainError", "UnsupportedError", "WrongTypeError", "connect",
-    "encode_common", "list_backups", "make_key", "new_id", "open", "restore_backup", "split_key",
-    "verify_backups", "words",
+    "encode_common", "list_backups", "make_key", "memory", "new_id", "open", "restore_backup",
+    "split_key", "verify_backups", "words",
 ]
 
 # Tracebacks then say ashlar.ConflictError, not ashlar._errors.ConflictError.

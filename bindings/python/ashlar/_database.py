@@ -25,6 +25,7 @@ from ._warnings import ConnectWarning, PathWarning, warn
 T = TypeVar("T")
 
 LOCK_POLL_SECONDS = 0.02
+MEMORY_TARGET = ":memory:"
 PASSWORD_IN_URL = re.compile(rb"://[^:]*:.+@|[?&]password=", re.DOTALL)
 
 
@@ -59,6 +60,20 @@ def open(path: Path, *, durability: Durability = "disk", memory_budget: int | No
             if not time.monotonic() < deadline:
                 raise
         time.sleep(LOCK_POLL_SECONDS)  # here rather than in the engine, so that Control-C works
+
+
+def memory(*, size_limit: int | None = None, memory_budget: int | None = None,
+           encode: EncodeHook | None = None, decode: DecodeHook | None = None,
+           exact_decimals: bool = False) -> Database:
+    """Create an empty database that has no files, and ends when it is closed.
+
+    Once it holds `size_limit` bytes, writes raise NoSpaceError; reads and deletions go on. The
+    other options are those of open().
+    """
+    database = new_database(encode, decode, exact_decimals)
+    database.target = MEMORY_TARGET
+    database._memory(size_limit, memory_budget, database._router.route)
+    return database
 
 
 def connect(target: Path, *, timeout: Duration | None = 10, user: str = "",
@@ -139,9 +154,9 @@ def owner_kind() -> str:
 
 
 class Database(Documents):
-    """A database from ashlar.open() or ashlar.connect(). Any number of threads may share it."""
+    """A database from open(), connect() or memory(). Any number of threads may share it."""
 
-    path: pathlib.Path  # not set for a URL
+    path: pathlib.Path  # not set for a URL or a database in memory
     target: str  # the folder, or the URL without its password
     _router: Router
     _decoding: Decoding
@@ -156,6 +171,8 @@ class Database(Documents):
         return f"<ashlar.Database {self.target!r}, {state}>"
 
     def __reduce__(self) -> tuple[Any, ...]:
+        if self.target == MEMORY_TARGET and not hasattr(self, "path"):
+            raise TypeError("cannot pickle a database in memory; use ashlar.connect() on a folder")
         if self._arguments is None:
             raise TypeError("cannot pickle a database from open(); use ashlar.connect()")
         if not self._arguments:

@@ -24,7 +24,7 @@ from ._errors import ConflictError
 from ._types import Durability, Duration, Isolation, Key
 
 __all__ = ["Batch", "ChangeFeed", "Cursor", "Database", "Documents", "Snapshot", "Store",
-           "Transaction", "connect", "open"]
+           "Transaction", "connect", "memory", "open"]
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -228,4 +228,5 @@ def opener(function: Callable[P, _database.Database]) -> Callable[P, Opening[Dat
 
 
 connect = opener(_database.connect)
+memory = opener(_database.memory)
 open = opener(_database.open)

@@ -81,6 +81,15 @@ Ref open_database(PyObject* self, PyObject* arguments) {
   return attach_database(self, router, false, [&] { return Database::open(path, options); });
 }
 
+Ref open_memory(PyObject* self, PyObject* arguments) {
+  PyObject *size_limit, *memory_budget, *router;
+  parse(arguments, "OOO:memory", &size_limit, &memory_budget, &router);
+  Database::MemoryOptions options{.logger = [](LogLevel, std::string_view) {}};
+  if (size_limit != Py_None) options.size_limit = to_count(size_limit, "size_limit");
+  if (memory_budget != Py_None) options.memory_budget = to_count(memory_budget, "memory_budget");
+  return attach_database(self, router, false, [&] { return Database::memory(options); });
+}
+
 // The warning of the connect() that this thread is in.
 thread_local std::string* option_warning = nullptr;
 
@@ -300,6 +309,7 @@ Ref make_handle_type() {
       {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, nullptr},
       method<set_hooks>("_set_hooks"),
       method<open_database>("_open"),
+      method<open_memory>("_memory"),
       method<connect_database>("_connect"),
       method<close_handle>("_close", METH_NOARGS),
       method<is_closed>("_is_closed", METH_NOARGS),

@@ -34,7 +34,7 @@ class Target(contextlib.ExitStack):
     def __init__(self, parent, mode=MODE, memory_budget=64 << 20):
         super().__init__()
         self.options = {"durability": "process", "memory_budget": memory_budget}
-        self.function = "open" if mode == "exclusive" else "connect"
+        self.function = {"exclusive": "open", "memory": "memory"}.get(mode, "connect")
         self.name = self.folder = parent / "db"
         if mode == "guest":
             self.open()
@@ -49,6 +49,8 @@ class Target(contextlib.ExitStack):
             self.name = self.folder = f"redis://127.0.0.1:{self.server.gateway_port}"
 
     def call(self, module, **options):
+        if self.function == "memory":
+            return module.memory(**options)
         return getattr(module, self.function)(self.name, **{**self.options, **options})
 
     def open(self, **options):

@@ -78,6 +78,23 @@ def test_cases(shared_target, language, in_transaction):
     assert not wrong, "\n".join(f"{case}\n    gave {outcome}" for case, outcome in wrong)
 
 
+@pytest.mark.parametrize("language, in_transaction", [
+    (name, joins) for name, (*_, may_join) in LANGUAGES.items() for joins in {False, may_join}
+    if name != "cli"])
+def test_cases_in_memory(tmp_path, language, in_transaction):
+    runner, needs, _ = LANGUAGES[language]
+    if not needs.exists():
+        pytest.skip(f"needs {needs}")
+    # Python cannot reach the database of another process to run what a language lacks. A case that
+    # builds on such a call must give what it gives on a folder.
+    cases = [case for case in CASES if not is_excused(language, case)]
+    in_memory, on_folder = (runner(Target(tmp_path, mode), cases, in_transaction)
+                            for mode in ("memory", "exclusive"))
+    assert not [(case, outcome) for case, outcome, usual
+                in zip(cases, in_memory, on_folder, strict=True)
+                if not is_right(case, outcome) and (language != "c" or outcome != usual)]
+
+
 def test_every_call_has_a_case_and_every_excuse_is_used():
     public = {name for name in dir(ashlar.Documents) if not name.startswith("_")}
     assert public - {case["call"] for case in CASES} == COMPOSED | WITHOUT_CASES

@@ -64,6 +64,8 @@ bool SpaceSearch::advance_set(SpaceRequest* request) {
   const auto is_late = [&] { return env.monotonic_ns() >= request->deadline_ns; };
   if (!is_late() && parts_.scheduler.wait_for_ballast()) return true;
   if (request->step >= kStepsOfSet.size()) {
+    // In memory a search is cheap, and the set after a deletion must find its space.
+    if (parts_.context.hosting.memory_env != nullptr) return false;
     refusing_until_ns_ = env.monotonic_ns() + kRefusalNs;
     refused_range_deletion_ = range_deletion;
     return false;

@@ -5,6 +5,7 @@
 
 namespace ashlar {
 
+class Env;
 class SnapshotRegistry;
 struct SharedThreads;
 
@@ -23,6 +24,8 @@ struct EngineHosting {
   bool is_shared = false;
   // Of the engine that has just closed this database. Its snapshots stay readable.
   std::shared_ptr<SnapshotRegistry> snapshots{};
+  // Options::env of a database in memory, which must live as long as the engine. Otherwise null.
+  std::shared_ptr<Env> memory_env{};
 };
 
 }  // namespace ashlar

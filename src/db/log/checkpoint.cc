@@ -131,7 +131,7 @@ Status place_files(const Version& version, const PlaceCheckpointFile& place) {
 // log is copied before them, as all that is written meanwhile stays in it.
 Status copy_database(const CheckpointSource& source, const std::string& folder,
                      const PlaceCheckpointFile& place, CheckpointInfo* info, CheckpointLog log) {
-  Env& env = source.context.env;
+  Env& env = source.context.env.env_for_copies();
   std::optional<LogRetention::Hold> hold(std::in_place, source.log);
   uint64_t end = source.log_end();
   // What the copy says of the log must stay true when the power fails.

@@ -1,0 +1,20 @@
+// An Env whose files are in the memory of this process.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string_view>
+
+#include "env/env.h"
+
+namespace ashlar {
+
+inline constexpr std::string_view kMemoryFolder = ":memory:";
+
+// Returns an Env for one database, whose only folder is kMemoryFolder. Its files together
+// take at most `size_limit` bytes, and a write beyond that is kNoSpace. Temporary files do not
+// count, so that queries can sort when the limit is reached. Time, randomness and threads are those
+// of `host`, which also gets checkpoints and backups, and must outlive the result.
+std::unique_ptr<Env> new_memory_env(Env& host, uint64_t size_limit);
+
+}  // namespace ashlar
