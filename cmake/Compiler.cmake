@@ -15,10 +15,13 @@ if(ASHLAR_TESTS)
   add_link_options($<$<BOOL:${ASHLAR_HAS_MOLD}>:-fuse-ld=mold>)
 endif()
 
-set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
-# As it is shipped: -O3 and no frame pointers save a get 13 % of its instructions, a set 8 %.
-# The other builds can be profiled, and are compiled sooner.
-set(CMAKE_CXX_FLAGS_RELEASE "-O3")
+# A parent project's flags hold.
+if(PROJECT_IS_TOP_LEVEL)
+  set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
+  # As it is shipped: -O3 and no frame pointers save a get 13 % of its instructions, a set 8 %.
+  # The other builds can be profiled, and are compiled sooner.
+  set(CMAKE_CXX_FLAGS_RELEASE "-O3")
+endif()
 # Checks that guard what would reach the disk are on in every build; assert() is for tests' builds.
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 # Nobody replaces a function of this library at load time, so that the compiler may look into those
@@ -44,7 +47,7 @@ add_library(ashlar_flags INTERFACE)
 target_compile_options(ashlar_flags INTERFACE
   -Wall -Wextra $<${develops}:-Werror> -Wshadow -Wnon-virtual-dtor
   -Woverloaded-virtual -Wcast-qual -Wimplicit-fallthrough
-  $<$<NOT:${ships}>:-fno-omit-frame-pointer>
+  $<$<AND:$<BOOL:${PROJECT_IS_TOP_LEVEL}>,$<NOT:${ships}>>:-fno-omit-frame-pointer>
   $<$<AND:${ships},$<CXX_COMPILER_ID:GNU>>:-Wno-maybe-uninitialized;-Wno-restrict>)
 # Clang checks the GUARDED_BY annotations. Naming the warning keeps it an error in the sanitizer
 # builds, whose -Wno-error would otherwise cover it.
@@ -94,7 +97,7 @@ function(ashlar_optimize target)
     if(CODE_PROGRAMS_ONLY AND NOT CODE_HOT AND NOT ASHLAR_FUZZ)
       set(option $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0>)
     endif()
-  elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
+  elseif(CMAKE_BUILD_TYPE STREQUAL "Release" AND PROJECT_IS_TOP_LEVEL)
     if(CODE_COLD)
       set(option -O1)
     elseif(NOT CODE_HOT)
@@ -105,5 +108,8 @@ function(ashlar_optimize target)
     endif()
   endif()
   target_compile_options(${target} PRIVATE ${option})
+  # A plug-in that links the static library then exports only what the public headers declare.
+  set_target_properties(${target} PROPERTIES CXX_VISIBILITY_PRESET hidden
+    VISIBILITY_INLINES_HIDDEN ON)
   ashlar_precompile(${target} ${option})
 endfunction()

@@ -85,6 +85,19 @@ function(ashlar_separate_unit name)
   set_source_files_properties(${ARGN} PROPERTIES UNITY_GROUP rest)
 endfunction()
 
+# ashlar_programs_only(NAME FILE...): no public call reaches these sources of the layer, so the
+# installed library leaves them out. They are given without .cc, and may be globs.
+function(ashlar_programs_only name)
+  list(TRANSFORM ARGN REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/${name}/\\0.cc")
+  file(GLOB files RELATIVE ${PROJECT_SOURCE_DIR}/src/${name} ${ARGN})
+  list(FILTER files EXCLUDE REGEX "_test[.]cc$")
+  list(TRANSFORM files REPLACE "[.]cc$" "")
+  ashlar_separate_unit(${name} ${files})
+  list(JOIN files "|" files)
+  set_property(GLOBAL PROPERTY ASHLAR_LAYER_${name}_LEFT_OUT
+    "/(unity_rest_cxx[.]cxx|${name}/(${files})[.]cc)[.]o$")
+endfunction()
+
 # ashlar_sample_layer(NAME VARIABLE=VALUE...): the layer's unit tests inject only the sample of faults
 # that these environment variables select. The CTest entry NAME-long injects all.
 function(ashlar_sample_layer name)
@@ -95,14 +108,17 @@ function(ashlar_sample_layer name)
   endif()
 endfunction()
 
-# The library that is installed: the objects of all layers in one archive.
+# The library that is installed: the objects that public calls reach, in one archive.
 function(ashlar_library)
   get_property(layers GLOBAL PROPERTY ASHLAR_LAYERS)
   set(table "")
   add_library(ashlar STATIC)
   foreach(layer IN LISTS layers)
     get_property(programs_only GLOBAL PROPERTY ASHLAR_LAYER_${layer}_PROGRAMS_ONLY)
-    if(NOT programs_only)
+    get_property(left_out GLOBAL PROPERTY ASHLAR_LAYER_${layer}_LEFT_OUT)
+    if(left_out)
+      target_sources(ashlar PRIVATE $<FILTER:$<TARGET_OBJECTS:ashlar_${layer}>,EXCLUDE,${left_out}>)
+    elseif(NOT programs_only)
       target_sources(ashlar PRIVATE $<TARGET_OBJECTS:ashlar_${layer}>)
     endif()
     get_property(deps GLOBAL PROPERTY ASHLAR_LAYER_${layer}_DEPS)

@@ -18,6 +18,7 @@
 
 #include "ashlar/compiler.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar::argument_internal {
 
 // Throws an ashlar::Error with kInvalidArgument. This header must compile without exceptions.
@@ -211,3 +212,4 @@ class Keys {
 // NOLINTEND(google-explicit-constructor, bugprone-forwarding-reference-overload)
 
 }  // namespace ashlar::argument_internal
+#pragma GCC visibility pop

@@ -30,6 +30,7 @@
 #include "ashlar/options.h"
 #include "ashlar/result.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 struct BackupInfo {
@@ -101,3 +102,4 @@ Result<RestoreReport> restore_backup_with_logger(argument_internal::Text folder,
                                                  const Logger& logger);
 
 }  // namespace ashlar
+#pragma GCC visibility pop

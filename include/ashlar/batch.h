@@ -11,6 +11,7 @@
 #include "ashlar/arguments.h"
 #include "ashlar/status.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 // An ordered list of writes for Database::write. Later ones win over earlier ones on the same key.
@@ -72,3 +73,4 @@ class Batch {
 };
 
 }  // namespace ashlar
+#pragma GCC visibility pop

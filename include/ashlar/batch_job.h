@@ -21,6 +21,7 @@
 #include "ashlar/arguments.h"
 #include "ashlar/result.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 class Database;
@@ -84,9 +85,10 @@ class BatchJob {
   BatchJobInfo info() const;
 
  private:
-  class Runner;
+  class ASHLAR_HIDDEN Runner;
 
   std::unique_ptr<Runner> runner_;
 };
 
 }  // namespace ashlar
+#pragma GCC visibility pop

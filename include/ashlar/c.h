@@ -34,6 +34,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#pragma GCC visibility push(default)
 #ifdef __cplusplus
 extern "C" {
 #endif
@@ -557,5 +558,6 @@ ashlar_status ashlar_restore_backup(const char* folder, const char* destination,
 #ifdef __cplusplus
 }
 #endif
+#pragma GCC visibility pop
 
 #endif

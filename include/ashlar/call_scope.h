@@ -11,6 +11,7 @@
 #include "ashlar/arguments.h"
 #include "ashlar/result.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 class Database;
@@ -47,3 +48,4 @@ Result<std::vector<std::optional<std::string>>> get_each(const Database& databas
                                                          const argument_internal::Keys& keys);
 
 }  // namespace ashlar
+#pragma GCC visibility pop

@@ -27,6 +27,7 @@
 
 #include "ashlar/result.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 class Database;
@@ -74,7 +75,7 @@ struct ChangeSet {
 // Threads:   one at a time, except for interrupt().
 class ChangeFeed {
  public:
-  class State;  // opaque
+  class ASHLAR_HIDDEN State;  // opaque
 
   explicit ChangeFeed(std::unique_ptr<State> state);
   ChangeFeed(ChangeFeed&&) noexcept;
@@ -99,3 +100,4 @@ class ChangeFeed {
 };
 
 }  // namespace ashlar
+#pragma GCC visibility pop

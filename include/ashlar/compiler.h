@@ -13,3 +13,6 @@
 #else
 #define ASHLAR_USAGE_WARNING(advice) [[deprecated(advice)]]
 #endif
+
+// Marks an internal class inside a public one, so that its symbols are not exported.
+#define ASHLAR_HIDDEN __attribute__((visibility("hidden")))

@@ -61,8 +61,11 @@
 #include "ashlar/warnings.h"
 
 namespace ashlar {
+class Engine;  // internal, so not exported
+}
 
-class Engine;
+#pragma GCC visibility push(default)
+namespace ashlar {
 
 // Progress of a long call. Return false to stop it; it then ends in kAborted.
 using Progress = std::function<bool(uint64_t done, uint64_t total)>;
@@ -422,7 +425,7 @@ class Database {
 
  private:
   friend struct DatabaseInternals;
-  struct Parts;
+  struct ASHLAR_HIDDEN Parts;
 
   explicit Database(std::unique_ptr<Parts> parts);
   // For Parts::view, which owns nothing.
@@ -446,3 +449,4 @@ class Database {
 };
 
 }  // namespace ashlar
+#pragma GCC visibility pop

@@ -31,6 +31,7 @@
 
 #include "ashlar/status.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 struct IndexField {
@@ -110,3 +111,4 @@ struct IndexInfo {
 };
 
 }  // namespace ashlar
+#pragma GCC visibility pop

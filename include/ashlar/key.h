@@ -21,6 +21,7 @@
 #include "ashlar/result.h"
 #include "ashlar/time.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 // parse_key() uses uint64_t only for what int64_t cannot hold.
@@ -103,3 +104,4 @@ std::tuple<First, Rest...> split_key(argument_internal::Text key) {
 }
 
 }  // namespace ashlar
+#pragma GCC visibility pop

@@ -13,8 +13,10 @@
 
 namespace ashlar {
 
-class Env;       // all access to files, clock and randomness; see Options::env
+class Env;  // all access to files, clock and randomness; see Options::env
+#pragma GCC visibility push(default)
 class Snapshot;  // see ashlar/snapshot.h
+#pragma GCC visibility pop
 
 // When a write counts as done. Nothing weaker than kProcess exists.
 enum class Durability : unsigned char {

@@ -8,6 +8,7 @@
 #include "ashlar/options.h"
 #include "ashlar/result.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 // Checks the path of a folder that may have to be created. Database::open() does this itself; call
@@ -20,3 +21,4 @@ namespace ashlar {
 Result<std::string> check_folder_path(argument_internal::Text path, Env* env = nullptr);
 
 }  // namespace ashlar
+#pragma GCC visibility pop

@@ -34,6 +34,7 @@
 #include "ashlar/result.h"
 #include "ashlar/snapshot.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 // A field to sort by: "age", or descending("age").
@@ -175,3 +176,4 @@ struct Explanation {
 };
 
 }  // namespace ashlar
+#pragma GCC visibility pop

@@ -13,6 +13,7 @@
 
 #include "ashlar/status.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 // One entry of a range. The views are valid until the range is advanced or destroyed.
@@ -193,3 +194,4 @@ using EntryRange = BasicRange<Entry, whole_entry>;
 using KeyRange = BasicRange<std::string_view, key_of>;
 
 }  // namespace ashlar
+#pragma GCC visibility pop

@@ -14,6 +14,7 @@
 #include "ashlar/options.h"
 #include "ashlar/status.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 struct RepairOptions {
@@ -96,3 +97,4 @@ Status repair(argument_internal::Text path, argument_internal::Text destination,
               const RepairOptions& options, RepairReport* report);
 
 }  // namespace ashlar
+#pragma GCC visibility pop

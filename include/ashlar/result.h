@@ -7,6 +7,7 @@
 
 #include "ashlar/status.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 // Ends the process: what reading the value of a failed Result does.
@@ -87,3 +88,4 @@ concept HasStatus = requires(const T& outcome) { status_of(outcome); };
 }  // namespace argument_internal
 
 }  // namespace ashlar
+#pragma GCC visibility pop

@@ -6,6 +6,7 @@
 
 #include "ashlar/database.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 // Estimates the stored bytes of the keys in [from, to) and their values, with bounded reading. An
@@ -18,3 +19,4 @@ Result<uint64_t> approximate_size(const Database& database, argument_internal::T
                                   argument_internal::Text to);
 
 }  // namespace ashlar
+#pragma GCC visibility pop

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 // Made by Database::snapshot(); ends with the object. While it lives, compaction keeps the versions
@@ -32,3 +33,4 @@ class Snapshot {
 };
 
 }  // namespace ashlar
+#pragma GCC visibility pop

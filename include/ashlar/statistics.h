@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 // Percentiles of a latency, in nanoseconds, over a sample of the calls since opening.
@@ -98,3 +99,4 @@ struct Statistics {
 };
 
 }  // namespace ashlar
+#pragma GCC visibility pop

@@ -9,6 +9,7 @@
 
 #include "ashlar/compiler.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 // Tells the caller what can be done about a failure, not where it arose.
@@ -123,3 +124,4 @@ class [[nodiscard]] Status {
 bool is_locked_out(const Status& status);
 
 }  // namespace ashlar
+#pragma GCC visibility pop

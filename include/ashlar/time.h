@@ -13,6 +13,7 @@
 #include "ashlar/arguments.h"
 #include "ashlar/result.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 // A time in UTC, rounded down to the millisecond. In JSON it is the text that Python and Node store
@@ -99,3 +100,4 @@ class Time {
 };
 
 }  // namespace ashlar
+#pragma GCC visibility pop

@@ -40,8 +40,11 @@
 #include "ashlar/update.h"
 
 namespace ashlar {
+class TransactionState;  // internal, so not exported
+}
 
-class TransactionState;
+#pragma GCC visibility push(default)
+namespace ashlar {
 
 enum class Isolation : unsigned char {
   // As if transactions ran one after the other, in the order of their commits, and each wholly
@@ -177,3 +180,4 @@ class Transaction {
 };
 
 }  // namespace ashlar
+#pragma GCC visibility pop

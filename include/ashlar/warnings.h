@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 struct Warning {
@@ -63,3 +64,4 @@ std::optional<Warning> check_conflict(std::string_view message,
                                       const std::vector<std::string>& outside_writes);
 
 }  // namespace ashlar
+#pragma GCC visibility pop

@@ -3,6 +3,7 @@
 
 #include "ashlar/status.h"
 
+#pragma GCC visibility push(default)
 namespace ashlar {
 
 // While an active one lives, an update, a deletion by filter or a new index that has added a
@@ -26,3 +27,4 @@ class WriteHold {
 };
 
 }  // namespace ashlar
+#pragma GCC visibility pop

@@ -22,6 +22,7 @@ std::unique_ptr<Database> DatabaseInternals::with_delegate(
       new Database(std::make_unique<Database::Parts>(std::move(delegate), logger)));
 }
 
+#pragma GCC visibility push(default)
 namespace json_internal {
 
 // ashlar/json_conversion.h declares these. The library does not include it, and so builds without
@@ -34,6 +35,7 @@ void warn(const Transaction& transaction, const Warning& warning) {
 }
 
 }  // namespace json_internal
+#pragma GCC visibility pop
 
 Result<Statistics> DatabaseInternals::statistics(const Database& database) {
   if (database.engine_ != nullptr) return database.engine_->statistics();

@@ -6,12 +6,14 @@
 
 namespace ashlar {
 
+// The public headers name it as a friend, so its functions are exported unless they are hidden.
 struct DatabaseInternals {
   // As Database::open(), but kBusy has no advice for the API's users. See EngineHosting::is_shared.
-  static Result<std::unique_ptr<Database>> open(std::string_view path, const Options& options,
-                                                bool is_shared = true);
-  static std::unique_ptr<Database> with_delegate(std::unique_ptr<rpc::DatabaseDelegate> delegate,
-                                                 const Logger& logger);
+  ASHLAR_HIDDEN static Result<std::unique_ptr<Database>> open(std::string_view path,
+                                                              const Options& options,
+                                                              bool is_shared = true);
+  ASHLAR_HIDDEN static std::unique_ptr<Database> with_delegate(
+      std::unique_ptr<rpc::DatabaseDelegate> delegate, const Logger& logger);
   // Null unless the database comes from connect(). Such a database has no engine or indexes.
   static rpc::DatabaseDelegate* delegate(const Database& database) {
     return database.parts_->delegate.get();
@@ -24,11 +26,10 @@ struct DatabaseInternals {
   }
   static std::vector<Update::Change>& changes(Update& update) { return update.changes_; }
   // As Database::statistics(), but returns the failure of a connection.
-  static Result<Statistics> statistics(const Database& database);
+  ASHLAR_HIDDEN static Result<Statistics> statistics(const Database& database);
   // As Database::open(), for a replica or a cluster's shard. The caller sets the engine's relay.
-  static Result<std::unique_ptr<Database>> open_follower(const std::string& path,
-                                                         const Options& options,
-                                                         const EngineHosting& hosting = {});
+  ASHLAR_HIDDEN static Result<std::unique_ptr<Database>> open_follower(
+      const std::string& path, const Options& options, const EngineHosting& hosting = {});
   static Engine& engine(const Database& database) { return *database.engine_; }
   static IndexCatalogue& indexes(const Database& database) { return *database.parts_->indexes; }
   // For one call that changes many keys and brings none back. With [TXN-5] and [TXN-6] it might

@@ -29,6 +29,7 @@ std::string job_json(const BatchJobInfo& job) {
 
 }  // namespace
 
+#pragma GCC visibility push(default)
 extern "C" {
 
 ashlar_status ashlar_update_where_in_batches(ashlar_db* db, const void* prefix, size_t prefix_size,
@@ -73,4 +74,5 @@ ashlar_status ashlar_remove_batch_job(ashlar_db* db, const char* name) {
 }
 
 }  // extern "C"
+#pragma GCC visibility pop
 }  // namespace ashlar::c

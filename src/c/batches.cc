@@ -25,6 +25,7 @@ Result<std::string_view> valid_key(const void* data, size_t size) {
 
 }  // namespace
 
+#pragma GCC visibility push(default)
 extern "C" {
 
 ashlar_status ashlar_batch_new(ashlar_batch** batch) {
@@ -87,4 +88,5 @@ ashlar_status ashlar_txn_write(ashlar_txn* txn, const ashlar_batch* batch) {
 }
 
 }  // extern "C"
+#pragma GCC visibility pop
 }  // namespace ashlar::c

@@ -34,6 +34,7 @@ Result<ashlar_collection*> collection_for_caller(const CollectionValue& value) {
 
 }  // namespace
 
+#pragma GCC visibility push(default)
 extern "C" ashlar_status ashlar_get_collection(ashlar_db* db, const ashlar_snapshot* snapshot,
                                                const void* key, size_t key_size,
                                                ashlar_collection** collection) {
@@ -44,5 +45,6 @@ extern "C" ashlar_status ashlar_get_collection(ashlar_db* db, const ashlar_snaps
     return collection_for_caller(value);
   });
 }
+#pragma GCC visibility pop
 
 }  // namespace ashlar::c

@@ -25,6 +25,7 @@ Result<ConnectOptions> connect_options(const ashlar_connect_options& given) {
 
 }  // namespace
 
+#pragma GCC visibility push(default)
 extern "C" ashlar_status ashlar_connect(const char* target, const ashlar_connect_options* options,
                                         ashlar_db** db) {
   return produce(db, [&]() -> Result<ashlar_db*> {
@@ -35,5 +36,6 @@ extern "C" ashlar_status ashlar_connect(const char* target, const ashlar_connect
     return handle.release();
   });
 }
+#pragma GCC visibility pop
 
 }  // namespace ashlar::c

@@ -70,6 +70,7 @@ Result<ashlar_cursor*> new_cursor(ashlar_txn* txn, ashlar_cursor::Range range) {
       {txn->registration.db(), &ashlar_db::cursors}, nullptr, txn->transaction, std::move(range)};
 }
 
+#pragma GCC visibility push(default)
 extern "C" {
 
 ashlar_status ashlar_cursor_next(ashlar_cursor* cursor, ashlar_entry* entry) {
@@ -97,4 +98,5 @@ void ashlar_cursor_free(ashlar_cursor* cursor) {
 }
 
 }  // extern "C"
+#pragma GCC visibility pop
 }  // namespace ashlar::c

@@ -20,6 +20,7 @@ Status check_unused(const ashlar_db& db) {
 
 }  // namespace
 
+#pragma GCC visibility push(default)
 extern "C" {
 
 ashlar_status ashlar_open(const char* path, const ashlar_options* options, ashlar_db** db) {
@@ -80,4 +81,5 @@ ashlar_status ashlar_statistics(ashlar_db* db, char** json) {
 }
 
 }  // extern "C"
+#pragma GCC visibility pop
 }  // namespace ashlar::c

@@ -59,6 +59,7 @@ std::string index_json(const IndexInfo& index) {
 
 }  // namespace
 
+#pragma GCC visibility push(default)
 extern "C" {
 
 ashlar_status ashlar_create_index(ashlar_db* db, const char* name, const void* prefix,
@@ -87,4 +88,5 @@ ashlar_status ashlar_indexes(ashlar_db* db, char** json) {
 }
 
 }  // extern "C"
+#pragma GCC visibility pop
 }  // namespace ashlar::c

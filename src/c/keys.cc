@@ -50,6 +50,7 @@ Result<Update> update_of(const ashlar_change* changes, size_t count) {
 
 }  // namespace
 
+#pragma GCC visibility push(default)
 extern "C" {
 
 ashlar_status ashlar_set(ashlar_db* db, const void* key, size_t key_size, const void* value,
@@ -230,4 +231,5 @@ ashlar_status ashlar_duplicate_index(char** name) {
 }
 
 }  // extern "C"
+#pragma GCC visibility pop
 }  // namespace ashlar::c

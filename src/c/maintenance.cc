@@ -34,6 +34,7 @@ Result<RestoreOptions> restore_options(const ashlar_restore_options& given) {
 
 }  // namespace
 
+#pragma GCC visibility push(default)
 extern "C" {
 
 ashlar_status ashlar_sync(ashlar_db* db) {
@@ -104,4 +105,5 @@ ashlar_status ashlar_restore_backup(const char* folder, const char* destination,
 }
 
 }  // extern "C"
+#pragma GCC visibility pop
 }  // namespace ashlar::c

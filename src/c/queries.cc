@@ -90,6 +90,7 @@ ashlar_status produce_document(char** key, size_t* key_size, char** json, const 
 
 }  // namespace
 
+#pragma GCC visibility push(default)
 extern "C" {
 
 ashlar_status ashlar_find(ashlar_db* db, const ashlar_snapshot* snapshot, const void* prefix,
@@ -255,4 +256,5 @@ ashlar_status ashlar_txn_delete_where(ashlar_txn* txn, const void* prefix, size_
 }
 
 }  // extern "C"
+#pragma GCC visibility pop
 }  // namespace ashlar::c

@@ -23,6 +23,7 @@ Result<ashlar_cursor*> scan_in(ashlar_txn* txn, Scan scan, const ashlar_range_op
 
 }  // namespace
 
+#pragma GCC visibility push(default)
 extern "C" {
 
 ashlar_status ashlar_range(ashlar_db* db, const ashlar_snapshot* snapshot, const void* from,
@@ -110,4 +111,5 @@ ashlar_status ashlar_txn_delete_range(ashlar_txn* txn, const void* from, size_t 
 }
 
 }  // extern "C"
+#pragma GCC visibility pop
 }  // namespace ashlar::c

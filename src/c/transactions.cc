@@ -35,6 +35,7 @@ Status run_attempt(ashlar_db* db, Transaction transaction,
 
 }  // namespace
 
+#pragma GCC visibility push(default)
 extern "C" {
 
 ashlar_status ashlar_txn_begin(ashlar_db* db, const ashlar_txn_options* options, ashlar_txn** txn) {
@@ -87,4 +88,5 @@ ashlar_status ashlar_transact(ashlar_db* db, const ashlar_txn_options* options,
 }
 
 }  // extern "C"
+#pragma GCC visibility pop
 }  // namespace ashlar::c
