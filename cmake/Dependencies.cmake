@@ -29,7 +29,13 @@ else()
 endif()
 ashlar_dependency(simdjson simdjson)  # UTF-8 validation
 ashlar_dependency(re2 re2)            # patterns in filters
-ashlar_dependency(icu icu-i18n icu-uc)  # collation of strings in indexes
+if(ASHLAR_ICU)
+  set(ASHLAR_ICU_MODULES icu-i18n icu-uc)
+  ashlar_dependency(icu ${ASHLAR_ICU_MODULES})  # collation of strings in indexes
+else()
+  add_library(ashlar_dep_icu INTERFACE)
+  add_compile_definitions(ASHLAR_WITHOUT_ICU)
+endif()
 
 # The grammar of filters in text; headers alone, seen by the one file that includes them.
 find_path(ASHLAR_PEGTL_INCLUDE tao/pegtl.hpp REQUIRED)

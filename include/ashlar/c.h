@@ -60,7 +60,7 @@ enum {
   ASHLAR_READ_ONLY = 7,         // opened read-only, or an earlier write failed
   ASHLAR_IO_ERROR = 8,
   ASHLAR_CORRUPTION = 9,
-  ASHLAR_UNSUPPORTED = 10,  // written by a newer version
+  ASHLAR_UNSUPPORTED = 10,  // written by a newer version, or this build lacks the feature
   ASHLAR_OUT_OF_MEMORY = 11,
   ASHLAR_ABORTED = 12,     // stopped by a callback, or by a transaction's age limit
   ASHLAR_DUPLICATE = 13,   // a unique index already has these values

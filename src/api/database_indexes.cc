@@ -64,6 +64,7 @@ Status Database::create_index(std::string_view name, const IndexOptions& options
   // Here, because the limits do not apply to stored indexes. The catalogue reports other errors.
   Status limits = parse_limited_filter(options.where).status();
   if (limits.is(StatusCode::kTooLarge)) return limits;
+  if (engine_ != nullptr && !options.collation.empty()) ASHLAR_TRY(require_icu("a collation"));
   // Stored as a locale, which older releases can read.
   IndexOptions stored = options;
   stored.collation = locale_of_collation(options.collation);

@@ -1,7 +1,9 @@
 // Small calls that save an application work of its own: ids, words, and the index of a duplicate.
+#ifndef ASHLAR_WITHOUT_ICU
 #include <unicode/normalizer2.h>
 #include <unicode/uchar.h>
 #include <unicode/uscript.h>
+#endif
 
 #include <algorithm>
 #include <atomic>
@@ -29,6 +31,7 @@ Result<bool> inserted(Result<bool> swapped) {
   return swapped.status().is(StatusCode::kWrongType) ? false : std::move(swapped);
 }
 
+#ifndef ASHLAR_WITHOUT_ICU
 // These scripts have no spaces between words.
 bool is_word_by_itself(UChar32 character) {
   UErrorCode ignored = U_ZERO_ERROR;
@@ -63,6 +66,7 @@ icu::UnicodeString without_case_and_accents(std::string_view text) {
   }
   return folding->normalize(plain, error);
 }
+#endif
 
 }  // namespace
 
@@ -74,6 +78,8 @@ std::string new_id() {
   return format_id(std::max(now_us, last + 1), real_env()->random());
 }
 
+// It cannot return an error, so without ICU a program that calls it does not link.
+#ifndef ASHLAR_WITHOUT_ICU
 std::vector<std::string> words(std::string_view text) {
   const icu::UnicodeString folded = without_case_and_accents(text);
   std::vector<std::string> found;
@@ -93,6 +99,7 @@ std::vector<std::string> words(std::string_view text) {
   }
   return found;
 }
+#endif
 
 // The message is that of duplicate_error() in index/entry_changes.cc, on every target.
 std::string duplicate_index(const Status& status) {

@@ -8,6 +8,7 @@
 #include "c/boundary.h"
 #include "c/cursors.h"
 #include "document/json_text.h"
+#include "filter/collation.h"
 
 namespace ashlar::c {
 namespace {
@@ -231,9 +232,13 @@ ashlar_status ashlar_txn_update_one(ashlar_txn* txn, const void* prefix, size_t 
 ashlar_status ashlar_words(const char* text, char** json) {
   return produce_bytes(json, nullptr, [&]() -> Result<std::string> {
     if (text == nullptr) return null_argument("text");
+#ifdef ASHLAR_WITHOUT_ICU
+    return require_icu("ashlar_words");
+#else
     JsonValue::Array all;
     for (std::string& word : words(text)) all.push_back(JsonValue::string(std::move(word)));
     return to_json(JsonValue::array(std::move(all)));
+#endif
   });
 }
 

@@ -65,8 +65,8 @@ Collation::Collation(std::unique_ptr<const Rules> rules, std::string version)
                   ucol_getAttribute(rules_->collator, UCOL_NUMERIC_COLLATION, &error) == UCOL_OFF;
 }
 
-std::string locale_of_collation(std::string_view name) {
-  return std::string(name == "nocase" || name == "NOCASE" ? "und-u-ks-level2" : name);
+Status require_icu(std::string_view) {
+  return {};
 }
 
 const Collation& Collation::ignoring_case() {

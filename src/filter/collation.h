@@ -11,16 +11,22 @@ namespace ashlar {
 
 // The ICU locale that a user's name for a collation stands for: "nocase" ignores the case of
 // letters, but not accents. Any other name is its own locale.
-std::string locale_of_collation(std::string_view name);
+inline std::string locale_of_collation(std::string_view name) {
+  return std::string(name == "nocase" || name == "NOCASE" ? "und-u-ks-level2" : name);
+}
+
+// kUnsupported, naming `feature`, in a build without ICU.
+Status require_icu(std::string_view feature);
 
 // Threads: any.
 class Collation {
  public:
-  // The rules of "nocase" and $ieq.
+  // The rules of "nocase" and $ieq. Its sort_key() needs require_icu() to succeed.
   static const Collation& ignoring_case();
 
   // `locale` as ICU takes it: "de", "en-u-ks-level1".
   //   kInvalidArgument  ICU has no rules for it.
+  //   kUnsupported      this build has no ICU.
   static Result<std::shared_ptr<const Collation>> open(const std::string& locale);
   ~Collation();
 

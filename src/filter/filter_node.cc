@@ -202,6 +202,7 @@ FilterNodePtr make_any_element(SingularPath path, FilterNodePtr child) {
 
 Result<FilterNodePtr> make_equal_ignoring_case(SingularPath path, JsonValue operand) {
   if (!operand.is_string()) return Status::invalid_argument("$ieq takes a string");
+  ASHLAR_TRY(require_icu("$ieq"));
   auto node = new_node(FilterOperator::kEqualIgnoringCase, std::move(path));
   node->sort_key = Collation::ignoring_case().sort_key(operand.as_text());
   node->operand = std::move(operand);

@@ -62,6 +62,7 @@ Result<std::shared_ptr<Index>> Index::compiled(IndexDefinition definition) {
 Result<std::shared_ptr<const Index>> Index::make(IndexDefinition definition) {
   ASHLAR_TRY_ASSIGN(const std::shared_ptr<Index> index, compiled(std::move(definition)));
   ASHLAR_TRY(index->filter_error_);
+  ASHLAR_TRY(index->collation_error_);
   index->definition_.version = index->needed_version_;
   index->definition_.accepts_lone_surrogates = true;
   return std::shared_ptr<const Index>(index);
@@ -103,7 +104,11 @@ Status Index::compile() {
     if (!SingularPath::parse(field.path).ok()) needed_version_ = 2;
   }
   if (!wanted.collation.empty()) {
-    ASHLAR_TRY_ASSIGN(collation_, Collation::open(wanted.collation));
+    if (const Status icu = require_icu("its collation"); !icu.ok()) {
+      collation_error_ = with_name(name(), icu);
+    } else {
+      ASHLAR_TRY_ASSIGN(collation_, Collation::open(wanted.collation));
+    }
   }
   stored_prefix_ = std::string(StoredKey(wanted.prefix).view());
   entries_begin_ = ashlar::entries_begin(id());
@@ -230,6 +235,7 @@ Result<bool> Index::make_entry(std::string_view document_key, const ScalarText* 
                                const std::vector<std::size_t>& places,
                                DocumentEntries::Entry* entry) const {
   constexpr std::size_t kUsualKeyBytes = 128;
+  if (!collation_error_.ok()) return collation_error_;
   bool present = false;
   entry->key.reserve(kUsualKeyBytes);
   entry->key.assign(entries_begin_);
@@ -251,6 +257,7 @@ Result<bool> Index::make_entry(std::string_view document_key, const ScalarText* 
 Status Index::append_entries(std::string_view document_key, const JsonValue& document,
                              DocumentEntries* out) const {
   if (!filter_.matches_everything() && !filter_.matches(document)) return {};
+  if (!collation_error_.ok()) return collation_error_;
   std::vector<FieldValues> fields(field_count());
   bool present = false;
   std::size_t combinations = 1;

@@ -56,6 +56,9 @@ class Index {
 
   // Why the stored filter is refused, if it is. The index then holds no document.
   const Status& filter_error() const { return filter_error_; }
+  // kUnsupported if this build lacks ICU for the stored collation. The index then stays as it is:
+  // no query uses it, and whatever would need the entries of a document fails with this error.
+  const Status& collation_error() const { return collation_error_; }
   // Whether its entries were made by the rules of an older definition version.
   bool needs_upgrade() const { return definition_.version < needed_version_; }
 
@@ -146,6 +149,7 @@ class Index {
   std::shared_ptr<const Collation> collation_;
   Filter filter_;
   Status filter_error_;
+  Status collation_error_;
   int64_t needed_version_ = 1;
   std::string stored_prefix_;
   std::string entries_begin_;

@@ -108,6 +108,7 @@ Status IndexCatalogue::load() {
 Status IndexCatalogue::update_stored_indexes() {
   const auto stored = shared_set();
   for (const ListedIndex& listed : stored->indexes()) {
+    if (!listed.index->collation_error().ok()) continue;
     if (is_newly_refused(*listed.index)) {
       ASHLAR_TRY(end_building_within_change(listed.index->id(), listed.index->filter_error()));
     }
@@ -121,7 +122,8 @@ Status IndexCatalogue::update_stored_indexes() {
   }
   const auto current = shared_set();
   for (const ListedIndex& listed : current->indexes()) {
-    if (listed.state == IndexState::kBuilding) ASHLAR_TRY(resume_building(listed));
+    if (listed.state == IndexState::kBuilding && listed.index->collation_error().ok())
+      ASHLAR_TRY(resume_building(listed));
   }
   return {};
 }
@@ -131,6 +133,7 @@ Status IndexCatalogue::update_stored_indexes() {
 void IndexCatalogue::finish_upgrades(const IndexSet& stored, const Logger& logger) {
   for (const ListedIndex& listed : stored.indexes()) {
     const Index& index = *listed.index;
+    if (!index.collation_error().ok()) continue;
     Status status;
     if (is_newly_refused(index)) {
       status = index.filter_error();
@@ -358,6 +361,7 @@ Status IndexCatalogue::rebuild_within_change(std::string_view name, IndexId* id)
   const auto before = shared_set();
   const ListedIndex* const listed = before->find(name);
   if (listed == nullptr) return Status::not_found("no index '" + std::string(name) + "'");
+  ASHLAR_TRY(listed->index->collation_error());
   *id = listed->index->id();
   if (listed->state == IndexState::kBuilding) {
     // Where memory ran out behind the change, nobody builds it.
@@ -459,7 +463,8 @@ Result<std::vector<IndexInfo>> IndexCatalogue::list() const {
     info.state = listed.state;
     // While the commit that made it ready is on its way to the disk, queries don't use it.
     if (listed.ready_at > visible) info.state = IndexState::kBuilding;
-    info.message = listed.message;
+    info.message =
+        listed.message.empty() ? listed.index->collation_error().message() : listed.message;
     if (const auto progress = builder_->progress(listed.index->id())) {
       info.documents_done = progress->documents_done;
       info.documents_total = std::max(progress->documents_total, progress->documents_done);

@@ -217,6 +217,7 @@ Status check_indexes(Engine& engine, const IndexCatalogue& catalogue,
   // After the snapshot: what was dropped in between is not looked at.
   const auto set = catalogue.shared_set();
   for (const ListedIndex& listed : set->indexes()) {
+    if (listed.kept_up()) ASHLAR_TRY(listed.index->collation_error());
     if (listed.ready_at > snapshot.sequence() || listed.is_outdated()) continue;
     // Its entries stay until a writer opens the database.
     if (!listed.index->filter_error().ok() || has_skipped_documents(*listed.index, engine))

@@ -84,7 +84,8 @@ std::vector<std::shared_ptr<const Index>> IndexSet::usable_at(SequenceNumber seq
   std::vector<std::shared_ptr<const Index>> usable;
   usable.reserve(indexes_.size());
   for (const ListedIndex& listed : indexes_) {
-    if (listed.state == IndexState::kReady && listed.ready_at <= sequence) {
+    if (listed.state == IndexState::kReady && listed.ready_at <= sequence &&
+        listed.index->collation_error().ok()) {
       usable.push_back(listed.index);
     }
   }
