@@ -17,10 +17,15 @@ if(NOT ashlar_pc_snappy_FOUND)
   set(ASHLAR_PC_SNAPPY " ${snappy}")
 endif()
 set(ASHLAR_CMAKE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/Ashlar)
+# A C program must name the C++ library.
+set(ASHLAR_CXX_LIBRARY stdc++)
+if("c++" IN_LIST CMAKE_CXX_IMPLICIT_LINK_LIBRARIES)
+  set(ASHLAR_CXX_LIBRARY c++)
+endif()
 
 target_link_libraries(ashlar INTERFACE
   $<INSTALL_INTERFACE:PkgConfig::ashlar_libraries> $<INSTALL_INTERFACE:Threads::Threads>
-  $<$<LINK_LANGUAGE:C>:stdc++> $<$<LINK_LANGUAGE:C>:m>)
+  $<$<LINK_LANGUAGE:C>:${ASHLAR_CXX_LIBRARY}> $<$<LINK_LANGUAGE:C>:m>)
 
 install(TARGETS ashlar EXPORT AshlarTargets
   ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}

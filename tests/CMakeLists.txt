@@ -117,6 +117,7 @@ target_link_libraries(shared_folder_test PRIVATE ashlar_connect)
 ashlar_long_test(shared_folder ASHLAR_CYCLES=200)
 ashlar_test(small_database IN threaded_tests)
 target_link_libraries(small_database_test PRIVATE ashlar_connect)
+ashlar_test(small_stack IN feature_tests)
 ashlar_test(upkeep IN feature_tests)
 # The linker redirects all calls of this program that map memory, so it cannot be joined.
 ashlar_test(large_pages)

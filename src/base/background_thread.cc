@@ -29,6 +29,23 @@ class AsynchronousSignalsBlocked {
   sigset_t previous_{};
 };
 
+#ifndef __GLIBC__
+// musl gives a thread 128 KiB of stack, which is too little for the most deeply nested documents
+// and filters. std::thread takes no size, and the program's threads parse them too, so this raises
+// the default of the process.
+[[gnu::constructor]] void raise_default_stack_size() {
+  constexpr std::size_t kMinimumStackBytes = std::size_t{1} << 20;
+  pthread_attr_t attributes;
+  if (pthread_getattr_default_np(&attributes) != 0) return;
+  std::size_t bytes = 0;
+  if (pthread_attr_getstacksize(&attributes, &bytes) == 0 && bytes < kMinimumStackBytes &&
+      pthread_attr_setstacksize(&attributes, kMinimumStackBytes) == 0) {
+    pthread_setattr_default_np(&attributes);
+  }
+  pthread_attr_destroy(&attributes);
+}
+#endif
+
 }  // namespace
 
 std::thread start_background_thread(std::function<void()> body) {

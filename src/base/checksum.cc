@@ -21,10 +21,11 @@ const bool has_upper_halves = __builtin_cpu_supports("avx") != 0;
 
 // Eight bytes at a time by the processor's own instruction. ISA-L's code for long inputs takes 14
 // ns for any, and 30 for an operation of 133 bytes, for which this one takes 13.
-__attribute__((target("sse4.2"))) uint32_t crc32c_of_few(std::string_view bytes, uint32_t before) {
+__attribute__((target("sse4.2,crc32"))) uint32_t crc32c_of_few(std::string_view bytes,
+                                                               uint32_t before) {
   uint64_t wide = ~before;
   const char* at = bytes.data();
-  const auto add = [&](int words) __attribute__((target("sse4.2"))) {
+  const auto add = [&](int words) __attribute__((target("sse4.2,crc32"))) {
     for (; words > 0; --words, at += 8) wide = __builtin_ia32_crc32di(wide, load<uint64_t>(at));
   };
   for (std::size_t rounds = bytes.size() / 32; rounds > 0; --rounds) add(4);
@@ -38,8 +39,8 @@ __attribute__((target("sse4.2"))) uint32_t crc32c_of_few(std::string_view bytes,
   if ((bytes.size() & 1) != 0) narrow = __builtin_ia32_crc32qi(narrow, load<uint8_t>(at));
   return ~narrow;
 }
-__attribute__((target("sse4.2"))) uint32_t crc32c_of_few(std::initializer_list<uint32_t> words,
-                                                         uint32_t before) {
+__attribute__((target("sse4.2,crc32"))) uint32_t
+crc32c_of_few(std::initializer_list<uint32_t> words, uint32_t before) {
   uint32_t state = ~before;
   for (const uint32_t word : words) state = __builtin_ia32_crc32si(state, word);
   return ~state;

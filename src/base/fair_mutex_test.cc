@@ -23,7 +23,7 @@ TEST(FairMutex, GoesToWhoHasWaitedLongBeforeItsHolderHasItAgain) {
   for (int round = 0; round < 20; ++round) {
     bool other_had_it = false;
     mutex.lock();
-    const std::jthread other([&] {
+    std::thread other([&] {
       const std::lock_guard lock(mutex);
       other_had_it = true;
     });
@@ -32,6 +32,7 @@ TEST(FairMutex, GoesToWhoHasWaitedLongBeforeItsHolderHasItAgain) {
     const std::lock_guard again(mutex);
     EXPECT_TRUE(other_had_it);
     EXPECT_FALSE(mutex.is_claimed());
+    other.join();
   }
 }
 
@@ -40,7 +41,7 @@ TEST(FairMutex, LetsOneInAtATimeAndLeavesNobodyInLine) {
   constexpr int kTurns = 2000;
   FairMutex mutex;
   int count = 0;
-  std::vector<std::jthread> threads;
+  std::vector<std::thread> threads;
   for (int i = 0; i < kThreads; ++i) {
     threads.emplace_back([&] {
       for (int turn = 0; turn < kTurns; ++turn) {
@@ -51,7 +52,7 @@ TEST(FairMutex, LetsOneInAtATimeAndLeavesNobodyInLine) {
       }
     });
   }
-  threads.clear();
+  for (std::thread& thread : threads) thread.join();
   EXPECT_EQ(count, kThreads * kTurns);
   EXPECT_TRUE(mutex.try_lock());
 }

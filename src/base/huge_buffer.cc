@@ -21,6 +21,7 @@ namespace {
 // page.
 constexpr std::size_t kSizeUnit = 4096;
 constexpr std::size_t kHugePage = std::size_t{2} << 20;
+constexpr int kPopulateWrite = 23;  // MADV_POPULATE_WRITE, which musl's headers lack
 // Of a buffer that is cut, what may stay behind its end for the sake of a huge page.
 constexpr std::size_t kLeastShareCut = 16;
 // Nobody else in the process can map memory while the system is asked for pages, and behind one who
@@ -89,7 +90,7 @@ HugePageSupply::Clock::duration time_small_pages() {
   char* const data = *mapped;
   advise_pages(data, kHugePage, PageSize::kSmall);
   // If this fails (Linux before 5.14), the loop faults the pages in.
-  static_cast<void>(madvise(data, kHugePage, MADV_POPULATE_WRITE));
+  static_cast<void>(madvise(data, kHugePage, kPopulateWrite));
   const std::size_t page = system_page_bytes();
   for (std::size_t at = 0; at < kHugePage; at += page) {
     static_cast<volatile char*>(data)[at] = 1;
@@ -246,7 +247,7 @@ void HugeBuffer::populate(std::size_t from, std::size_t to) {
   while (from < to) {
     if (pages_ == PageSize::kHuge) touch_page(data_ + from);
     const std::size_t step = std::min(kPopulatedAtOnce - from % kPopulatedAtOnce, to - from);
-    if (madvise(data_ + from, step, MADV_POPULATE_WRITE) != 0) return;
+    if (madvise(data_ + from, step, kPopulateWrite) != 0) return;
     from += step;
   }
 }

@@ -126,7 +126,7 @@ bool system_takes_pages() {
   void* const page =
       mmap(nullptr, 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   EXPECT_NE(page, MAP_FAILED);
-  const bool taken = madvise(page, 4096, MADV_POPULATE_WRITE) == 0;
+  const bool taken = madvise(page, 4096, 23) == 0;  // MADV_POPULATE_WRITE
   munmap(page, 4096);
   return taken;
 }

@@ -1,10 +1,11 @@
 #include "base/range_tombstones.h"
 
 #include <gtest/gtest.h>
-#include <malloc.h>
 
 #include <algorithm>
 #include <random>
+
+#include "base/allocator_test_support.h"
 
 namespace ashlar {
 namespace {
@@ -96,10 +97,8 @@ TEST(RangeTombstones, ThoseThatLieInOneAnotherShareTheirSequences) {
     tombstones.push_back({std::to_string(10'000 + i), std::to_string(30'000 - i),
                           static_cast<SequenceNumber>(i + 1)});
   }
-  const auto allocated = [] {
-    const auto info = mallinfo2();
-    return info.uordblks + info.hblkhd;
-  };
+  if (!allocated_bytes()) GTEST_SKIP() << "needs the statistics of glibc's allocator";
+  const auto allocated = [] { return *allocated_bytes(); };
   const std::size_t before = allocated();
   const RangeTombstones set(std::move(tombstones));
   EXPECT_LT(allocated() - before, std::size_t{16} << 20);

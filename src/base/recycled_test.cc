@@ -1,7 +1,6 @@
 #include "base/recycled.h"
 
 #include <gtest/gtest.h>
-#include <malloc.h>
 
 #include <array>
 #include <cstdint>
@@ -10,6 +9,8 @@
 #include <thread>
 #include <utility>
 #include <vector>
+
+#include "base/allocator_test_support.h"
 
 namespace ashlar {
 namespace {
@@ -86,11 +87,12 @@ TEST(RecyclingArrayAllocator, AVectorMayBeDroppedByAnotherThread) {
 }
 
 std::size_t bytes_in_use() {
-  return mallinfo2().uordblks;
+  return *allocated_bytes();
 }
 
 // What a thread holds in variables of its own may be dropped when its spares are gone.
 TEST(RecyclingArrayAllocator, NothingIsKeptBehindTheEndOfAThread) {
+  if (!allocated_bytes()) GTEST_SKIP() << "needs the statistics of glibc's allocator";
   constexpr int kThreads = 100;
   constexpr std::size_t kNumbers = 4096;
   const auto run_threads = [] {
@@ -109,6 +111,7 @@ TEST(RecyclingArrayAllocator, NothingIsKeptBehindTheEndOfAThread) {
 }
 
 TEST(Recycled, NothingIsKeptBehindTheEndOfAThread) {
+  if (!allocated_bytes()) GTEST_SKIP() << "needs the statistics of glibc's allocator";
   struct Large final : public Recycled<Large> {
     std::array<char, 10'000> bytes{};
   };

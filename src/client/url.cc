@@ -7,6 +7,7 @@
 #include <fstream>
 #include <system_error>
 
+#include "base/decimal.h"
 #include "base/try.h"
 
 namespace ashlar::client {
@@ -78,10 +79,8 @@ Status parse_database(std::string_view text, Url* url) {
 
 Status parse_seconds(std::string_view text, std::optional<std::chrono::milliseconds>* time) {
   constexpr double kMostSeconds = 1e8;
-  double seconds = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), seconds);
-  const bool is_in_range = seconds > 0 && seconds <= kMostSeconds;
-  if (error != std::errc() || end != text.end() || !is_in_range)
+  const double seconds = decimal_to_double(text).value_or(0);
+  if (seconds <= 0 || seconds > kMostSeconds)
     return bad_url("a timeout must be a positive number of seconds");
   *time = std::chrono::ceil<std::chrono::milliseconds>(std::chrono::duration<double>(seconds));
   return {};

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/decimal.h"
 
 namespace ashlar {
 namespace {
@@ -80,7 +81,7 @@ NumberContent number_content(const NumberSpelling& spelling, std::string_view te
     if (const auto value = read_whole<uint64_t>(text)) return *value;
     return std::monostate{};
   }
-  if (const auto value = read_whole<double>(text)) return *value;
+  if (const auto value = decimal_to_double(text)) return *value;
   const DecimalNumber decimal(spelling);
   if (!decimal.digits.empty() && !decimal.exponent_negative) return std::monostate{};
   return spelling.negative ? -0.0 : 0.0;

@@ -9,6 +9,8 @@
 #include <cstdlib>
 #include <memory>
 
+#include "base/decimal.h"
+
 namespace ashlar::redis {
 namespace {
 
@@ -45,11 +47,8 @@ std::optional<int64_t> parse_integer(std::string_view text) {
 }
 
 std::optional<double> parse_double(std::string_view text) {
-  // from_chars() is quicker, and reads all but a plus sign and hexadecimal numbers.
-  double value = 0;
-  const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error == std::errc() && stop == std::to_address(text.end()) && std::isfinite(value))
-    return value;
+  // This is quicker, and reads all but a plus sign and hexadecimal numbers.
+  if (const auto value = decimal_to_double(text)) return value;
   return parse_real<double>(text,
                             [](const char* from, char** rest) { return std::strtod(from, rest); });
 }

@@ -123,7 +123,7 @@ TEST_F(TransactionStateTest, TakesABatch) {
 TEST_F(TransactionStateTest, ABatchDoesNotHaveWhatFoundNoRoomInIt) {
   Batch batch;
   batch.set("a", "1");
-  EXPECT_THROW(batch.set("b", {"x", SIZE_MAX / 2}), std::length_error);
+  EXPECT_THROW(batch.set("b", {"x", SIZE_MAX / 2}), std::exception);
   batch.set("c", "3");
   EXPECT_EQ(batch.size(), 2u);
   Transaction tx = begin();

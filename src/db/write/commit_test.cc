@@ -1,8 +1,8 @@
 #include "db/write/commit.h"
 
 #include <gtest/gtest.h>
-#include <malloc.h>
 
+#include "base/allocator_test_support.h"
 #include "base/checksum.h"
 #include "base/coding.h"
 #include "base/hash.h"
@@ -133,10 +133,8 @@ TEST(Commit, LimitsAreExact) {
 }
 
 TEST(ThreadCommit, KeepsNoMemoryOfALargeCommit) {
-  const auto in_use = [] {
-    const auto info = mallinfo2();
-    return info.uordblks + info.hblkhd;
-  };
+  if (!allocated_bytes()) GTEST_SKIP() << "needs the statistics of glibc's allocator";
+  const auto in_use = [] { return *allocated_bytes(); };
   const std::size_t before = in_use();
   {
     ThreadCommit reused;

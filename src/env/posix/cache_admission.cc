@@ -38,7 +38,7 @@ bool CacheAdmission::admits(uint64_t file, uint64_t offset, std::size_t bytes) {
   const uint64_t hash = hash_key({reinterpret_cast<const char*>(place.data()), sizeof(place)});
   const auto once = static_cast<uint16_t>(hash >> 50 << 2 | 1);
   const auto twice = static_cast<uint16_t>(once + 1);
-  std::atomic<uint16_t>& mark = marks_[hash & (count - 1)];
+  const std::atomic_ref mark(marks_[hash & (count - 1)]);
   const uint16_t before = mark.load(std::memory_order_relaxed);
   const bool is_known = before == once || before == twice;
   mark.store(is_known ? twice : once, std::memory_order_relaxed);

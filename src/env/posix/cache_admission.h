@@ -32,8 +32,8 @@ class CacheAdmission {
   std::atomic<std::size_t> mark_count_{0};  // of marks_, so many are used
   std::atomic<int64_t> room_{0};            // bytes; less than 0: so many were refused
   // Of the neighbourhoods that were missed: some bits of their hashes and how often, at places that
-  // others name.
-  std::array<std::atomic<uint16_t>, kMostMarks> marks_{};
+  // others name. Used through std::atomic_ref: libc++ cannot make so many atomics constinit.
+  std::array<uint16_t, kMostMarks> marks_{};
 };
 
 }  // namespace ashlar

@@ -220,7 +220,7 @@ TEST_F(CacheBypassTest, NoticesMissesAgainBehindManyHits) {
 
 TEST_F(CacheBypassTest, ManyThreadsGetWhatIsTheirs) {
   for (const std::size_t count : {2u, 12u}) {
-    std::vector<std::jthread> threads;
+    std::vector<std::thread> threads;
     for (std::size_t first = 1; first <= count; ++first) {
       threads.emplace_back([=, this] {
         for (std::size_t step = first; step < kSteps; step += count) {
@@ -228,6 +228,7 @@ TEST_F(CacheBypassTest, ManyThreadsGetWhatIsTheirs) {
         }
       });
     }
+    for (std::thread& thread : threads) thread.join();
   }
 }
 

@@ -6,6 +6,7 @@
 
 #include <array>
 #include <cstdint>
+#include <cstring>
 
 #include "base/hash.h"
 #include "env/posix/posix_open.h"
@@ -23,15 +24,18 @@ uint64_t hash_of_boot() {
 
 uint64_t hash_of_folder(const std::string& folder) {
   constexpr unsigned kUniqueMountId = 0x4000;  // STATX_MNT_ID_UNIQUE, which older headers lack
+  constexpr std::size_t kMountIdOffset = 0x90;
   struct statx about{};
   if (statx(AT_FDCWD, folder.c_str(), 0, STATX_INO | STATX_BTIME | kUniqueMountId, &about) != 0 ||
       (about.stx_mask & kUniqueMountId) == 0) {
     return 0;
   }
+  uint64_t mount_id = 0;  // stx_mnt_id, which musl 1.2.5 leaves unnamed
+  std::memcpy(&mount_id, reinterpret_cast<const char*>(&about) + kMountIdOffset, sizeof(mount_id));
   // The device differs between btrfs snapshots; the birth time, when an inode number is reused.
   const bool has_birth = (about.stx_mask & STATX_BTIME) != 0;
   const std::array<uint64_t, 6> parts = {
-      about.stx_mnt_id,
+      mount_id,
       about.stx_dev_major,
       about.stx_dev_minor,
       about.stx_ino,

@@ -54,7 +54,7 @@ void copy_permissions(int from, int to) {
   if (bytes > 0 || errno == ERANGE) return;
   mode_t mode = (model.st_mode & 0666) | S_IRUSR | S_IWUSR;
   if (S_ISDIR(created.st_mode)) mode |= (mode & 0444) >> 2U | (created.st_mode & S_ISGID);
-  if (mode != (created.st_mode & ALLPERMS)) fchmod(to, mode);
+  if (mode != (created.st_mode & 07777)) fchmod(to, mode);
 }
 
 void inherit_folder_owner(int descriptor, const std::string& path) {

@@ -23,7 +23,7 @@ Privacy Privacy::of(const Env& env, const std::string& folder) {
   if (&env != real_env() || ::stat(folder.c_str(), &state) != 0) return privacy;
   privacy.group_ = state.st_gid;
   struct stat file{};
-  if (::stat(join_path(folder, "CURRENT").c_str(), &file) != 0) file.st_mode = ACCESSPERMS;
+  if (::stat(join_path(folder, "CURRENT").c_str(), &file) != 0) file.st_mode = 0777;
   for (const auto& [users, record] : kPrivacyRecords) {
     const bool may_read = (state.st_mode & users & (S_IXGRP | S_IXOTH)) != 0 &&
                           (file.st_mode & users & (S_IRGRP | S_IROTH)) != 0;
@@ -38,7 +38,7 @@ void Privacy::apply(const std::string& path) const {
   // The members of another group are other users to the original.
   const bool denies_group = (denied_ & S_IRWXO) != 0 && group_ != state.st_gid;
   const unsigned denied = denied_ | (denies_group ? S_IRWXG : 0);
-  if ((state.st_mode & denied) != 0) ::chmod(path.c_str(), state.st_mode & ALLPERMS & ~denied);
+  if ((state.st_mode & denied) != 0) ::chmod(path.c_str(), state.st_mode & 07777 & ~denied);
 }
 
 void Privacy::apply_to_entries(const std::string& folder) const {
