@@ -78,9 +78,11 @@ class AshlarStore final : public Store {
 
 class SqliteStore final : public Store {
  public:
+  // An empty path stands for a database in memory.
   explicit SqliteStore(const fs::path& folder) {
-    const bool is_new = fs::create_directory(folder);
-    require(sqlite3_open((folder / "db").c_str(), &database_) == SQLITE_OK, "cannot open SQLite");
+    const bool is_new = folder.empty() || fs::create_directory(folder);
+    const fs::path file = folder.empty() ? ":memory:" : folder / "db";
+    require(sqlite3_open(file.c_str(), &database_) == SQLITE_OK, "cannot open SQLite");
     run("PRAGMA synchronous=FULL");
     if (!is_new) return;
     run("PRAGMA journal_mode=WAL; CREATE TABLE documents(key PRIMARY KEY, value) WITHOUT ROWID");
@@ -134,16 +136,32 @@ double disk_kib(const fs::path& folder) {
   return blocks / 2;
 }
 
-// The median time to open the database, read a document and close it.
-double visit_ms(const Kind& kind, const fs::path& folder, int version) {
+double median_ms(const std::function<void()>& work) {
   std::vector<double> times;
   for (int i = 0; i < kVisits; ++i) {
     const Clock::time_point start = Clock::now();
-    require(kind.open(folder)->get(key_of(7)) == document_of(7, version), "wrong document");
+    work();
     times.push_back(std::chrono::duration<double, std::milli>(Clock::now() - start).count());
   }
   std::ranges::sort(times);
   return times[times.size() / 2];
+}
+
+// The time to open the database, read a document and close it.
+double visit_ms(const Kind& kind, const fs::path& folder, int version) {
+  return median_ms([&] {
+    require(kind.open(folder)->get(key_of(7)) == document_of(7, version), "wrong document");
+  });
+}
+
+// The time to create a database in memory, write a document, read it and close the database.
+template <typename InMemory>
+double in_memory_ms(const auto& create) {
+  return median_ms([&] {
+    InMemory store(create());
+    store.write(0, 1, 0);
+    require(store.get(key_of(0)) == document_of(0, 0), "wrong document");
+  });
 }
 
 void measure_idle(const Kind& kind, const fs::path& folder, int count) {
@@ -202,4 +220,7 @@ int main(int count, char** arguments) {
     std::fflush(stdout);
     fs::remove_all(folder);
   }
+  std::printf("in memory, ms: SQLite %.2f, Ashlar %.2f\n",
+              in_memory_ms<SqliteStore>([] { return fs::path(); }),
+              in_memory_ms<AshlarStore>([] { return ashlar::Database::memory(); }));
 }

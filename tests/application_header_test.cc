@@ -375,6 +375,14 @@ TEST(Handles, CloseReleasesTheFolder) {
   }
 }
 
+TEST(Handles, EachDatabaseInMemoryIsNew) {
+  Db db = memory();
+  db.set("k", 1);
+  EXPECT_EQ(db.get("k"), 1);
+  EXPECT_FALSE(memory({.size_limit = 4 << 20}).exists("k"));
+  EXPECT_ERROR(memory({.size_limit = 1}), "size limit");
+}
+
 TEST(Arguments, TextThatCannotBeReadThrows) {
   const TemporaryFolder folder;
   const auto db = Database::open(folder / "db").value();

@@ -72,7 +72,9 @@ struct LengthInArray {
   template <std::same_as<int> Int>
   consteval LengthInArray(Int&& length) : value(checked(length)) {}
   template <std::integral Number>
-  constexpr LengthInArray(const Number& length) : value(checked(length)) {}
+  constexpr LengthInArray(const Number& length) : value(static_cast<std::size_t>(length)) {
+    if (value < SIZE_MAX / 2) checked(length);  // each call refuses a longer text itself
+  }
   template <OneOf<bool, char> Other>
   LengthInArray(Other&&) = delete;  // {name, value} is not text: see ashlar/ashlar.h
 

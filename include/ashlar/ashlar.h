@@ -221,5 +221,9 @@ inline Db connect(argument_internal::Text target, const ConnectOptions& options 
 inline Db open(argument_internal::Text path, const Options& options = {}) {
   return Db(or_throw(Database::open(path, options)));
 }
+// An empty database without files, such as a test wants.
+inline Db memory(const Database::MemoryOptions& options = {}) {
+  return Db(or_throw(Database::memory(options)));
+}
 
 }  // namespace ashlar

@@ -124,8 +124,9 @@ class Database {
   static Result<std::unique_ptr<Database>> memory(const MemoryOptions& options);
   static Result<std::unique_ptr<Database>> memory();
 
-  // Waits for background work to end and gives up the folder; everything acknowledged is on disk
-  // then. If a range, feed, pinned value or open transaction is left, the database is only synced,
+  // Waits for background work to end, flushes if most of the WAL is dead, and gives up the folder;
+  // everything acknowledged is on disk then.
+  // If a range, feed, pinned value or open transaction is left, the database is only synced,
   // with a warning. It stays open until the last of them is gone, and Options::logger, listener and
   // env must live that long.
   ~Database();

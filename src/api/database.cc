@@ -130,9 +130,10 @@ std::optional<Status> Database::leave_to_leases() {
   leases_.clear();
   // Unlike use_count() alone, lock() synchronizes with the thread that released the last lease.
   if (std::weak_ptr(parts_).lock().use_count() == 2) return std::nullopt;
-  const bool holds_folder = engine_ != nullptr
-                                ? !engine_->is_inherited() && !engine_->read_only()
-                                : static_cast<bool>(parts_->delegate->direct_writer());
+  const bool holds_folder =
+      engine_ != nullptr
+          ? !engine_->is_inherited() && !engine_->read_only() && !engine_->hosting().memory_env
+          : static_cast<bool>(parts_->delegate->direct_writer());
   if (!holds_folder) return Status();
   warn_of_usage(parts_->logger,
                 "a Database was closed before a range, feed, pinned value or open transaction; its "

@@ -10,6 +10,7 @@
 #include <new>
 
 #include "ashlar/database.h"
+#include "ashlar/error.h"
 #include "base/try.h"
 #include "document/utf8.h"
 #include "env/posix/posix_env.h"
@@ -78,8 +79,11 @@ std::string new_id() {
   return format_id(std::max(now_us, last + 1), real_env()->random());
 }
 
-// It cannot return an error, so without ICU a program that calls it does not link.
-#ifndef ASHLAR_WITHOUT_ICU
+#ifdef ASHLAR_WITHOUT_ICU
+std::vector<std::string> words(std::string_view /*text*/) {
+  throw Error(Status::unsupported("words() needs ICU, which this build of Ashlar has left out"));
+}
+#else
 std::vector<std::string> words(std::string_view text) {
   const icu::UnicodeString folded = without_case_and_accents(text);
   std::vector<std::string> found;
