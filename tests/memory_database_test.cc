@@ -28,7 +28,7 @@ std::string noise(std::size_t bytes, std::mt19937* random) {
   return text;
 }
 
-Contents contents_of(const Database& db, const Snapshot* snapshot = nullptr) {
+Contents entries_in(const Database& db, const Snapshot* snapshot = nullptr) {
   Contents contents;
   const auto range = db.prefix("", {.snapshot = snapshot});
   for (const auto& [key, value] : range) contents.emplace(key, value);
@@ -81,8 +81,8 @@ TEST_F(MemoryDatabase, AgreesWithAMapThroughFlushesAndCompactions) {
     }
   }
   ASSERT_OK(db->compact());
-  EXPECT_TRUE(contents_of(*db) == model);
-  EXPECT_TRUE(contents_of(*db, &snapshot) == at_snapshot);
+  EXPECT_TRUE(entries_in(*db) == model);
+  EXPECT_TRUE(entries_in(*db, &snapshot) == at_snapshot);
   expect_sound(*db);
   EXPECT_TRUE(std::filesystem::is_empty("."));
 }
@@ -122,7 +122,7 @@ TEST_F(MemoryDatabase, SavesCheckpointsAndBackupsToDisk) {
   ASSERT_OK(restore_backup("backups", "restored"));
   for (const char* path : {"copy", "restored"}) {
     const auto saved = Database::open(path).value();
-    EXPECT_TRUE(contents_of(*saved) == written);
+    EXPECT_TRUE(entries_in(*saved) == written);
     EXPECT_EQ(saved->count_where("u:", "age = 30", {.plan = "index age"}).value(), 1U);
     expect_sound(*saved);
   }
@@ -134,7 +134,7 @@ TEST_F(MemoryDatabase, RefusesOptionsOutOfRange) {
   EXPECT_CODE(Database::memory({.memory_budget = 1}), kInvalidArgument);
   const auto unlimited = Database::memory({.size_limit = UINT64_MAX}).value();
   const Contents written = fill(*unlimited);
-  EXPECT_TRUE(contents_of(*unlimited) == written);
+  EXPECT_TRUE(entries_in(*unlimited) == written);
 }
 
 TEST_F(MemoryDatabase, IsNamedByTheWarningAboutItsPath) {
