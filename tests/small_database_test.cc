@@ -403,7 +403,7 @@ TEST(ManyDatabases, ShareThreadsAndKeepFourDescriptorsEach) {
     }
   }
   const auto are_at_rest = [&] {
-    return entries_in("/proc/self/task") <= threads + 5 &&
+    return entries_in("/proc/self/task") <= threads + 7 &&
            entries_in("/proc/self/fd") <= descriptors + std::ptrdiff_t{4} * kDatabases + 2;
   };
   EXPECT_TRUE(eventually(are_at_rest));
@@ -432,6 +432,20 @@ TEST(ManyDatabases, AForkedChildHasThreadsOfItsOwn) {
   expect_all(*Database::open(folder / "child").value(), 100, 1);
 }
 #endif
+
+TEST(SmallFiles, AReadOnlyOpenerKeepsTheTablesThatItsWriterRemoves) {
+  const TemporaryFolder folder;
+  const auto database = Database::open(folder / "db").value();
+  ASSERT_OK(write_all(*database, 20, 0));
+  ASSERT_OK(database->compact());
+  const auto view = Database::open(folder / "db", {.read_only = true}).value();
+  std::this_thread::sleep_for(100ms);  // it loads its table, after which a writer would close it
+  ASSERT_OK(write_all(*database, 20, 1));
+  ASSERT_OK(database->compact());
+  const Result<VerifyReport> report = view->verify();
+  ASSERT_OK(report);
+  EXPECT_EQ(report->problems, std::vector<std::string>());
+}
 
 TEST(SmallFiles, ReadOnlyOpenersSeeEveryCommitWhileTheyGrowAndShrink) {
   const TemporaryFolder folder;

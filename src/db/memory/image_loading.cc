@@ -91,7 +91,8 @@ void MemoryManager::load_images() {
     for (const auto& [number, file] : version->value_files) value_files.push_back(file);
     load_images_of(value_files, uncaches);
   }
-  release_descriptors_if_small(*version);
+  // The writer may remove the files of a database that is open read-only.
+  if (!context_.options.read_only) release_descriptors_if_small(*version);
   awaits_images_.store(false);
   memory_at_loading_ = used_by_tables_and_memtables(pools_.budget);
   update_cache_capacity();
