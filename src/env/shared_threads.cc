@@ -17,14 +17,17 @@ constexpr std::size_t kSharedReadThreads = 32;
 constexpr std::size_t kProcessStorageConcurrency = 16;
 constexpr std::size_t kBackgroundConcurrency = 2;
 
+WorkerPool* pool_of(SharedThreads* threads, Lane lane) {
+  return gives_way(lane) ? &threads->background : &threads->storage;
+}
+
 class PooledExecutor final : public Executor {
  public:
-  explicit PooledExecutor(SharedThreads* threads, std::shared_ptr<SharedThreads> owned = nullptr)
+  template <typename Threads>
+  explicit PooledExecutor(Threads* threads, std::shared_ptr<SharedThreads> owned = nullptr)
       : owned_(std::move(owned)) {
-    for (int lane = 0; lane < kLaneCount; ++lane) {
-      lanes_.emplace_back(gives_way(static_cast<Lane>(lane)) ? &threads->background
-                                                             : &threads->storage);
-    }
+    for (int lane = 0; lane < kLaneCount; ++lane)
+      lanes_.emplace_back(pool_of(threads, static_cast<Lane>(lane)));
   }
   ~PooledExecutor() override { stop(); }
 
@@ -50,12 +53,28 @@ class PooledExecutor final : public Executor {
 };
 
 // Starts its first threads at once, so that a lack of threads is an error of opening.
+//
+// Flushes and compactions have pools of their own, so that those of one database stay on one
+// thread. The allocator keeps freed memory for each thread, which would double the peak.
 struct ProcessThreads : SharedThreads {
   ProcessThreads() : SharedThreads(kProcessStorageConcurrency) {
-    storage.start_first_thread();
-    background.start_first_thread();
+    for (WorkerPool* pool : {&storage, &background, &flushes, &compactions})
+      pool->start_first_thread();
   }
+
+  WorkerPool flushes{&timers,
+                     {.thread_name = "ashlar-flush", .concurrency = kProcessStorageConcurrency}};
+  WorkerPool compactions{&timers,
+                         {.thread_name = "ashlar-merge",
+                          .concurrency = kBackgroundConcurrency,
+                          .niceness = kNiceness}};
 };
+
+WorkerPool* pool_of(ProcessThreads* threads, Lane lane) {
+  if (lane == Lane::kFlush) return &threads->flushes;
+  if (lane == Lane::kCompaction) return &threads->compactions;
+  return pool_of(static_cast<SharedThreads*>(threads), lane);
+}
 
 }  // namespace
 
@@ -77,7 +96,7 @@ std::shared_ptr<SharedThreads> process_threads() {
 }
 
 std::unique_ptr<Executor> new_process_executor() {
-  const std::shared_ptr<SharedThreads> threads = process_threads();
+  const std::shared_ptr<ProcessThreads> threads = process_wide<ProcessThreads>();
   return std::make_unique<PooledExecutor>(threads.get(), threads);
 }
 
