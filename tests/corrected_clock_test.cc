@@ -197,8 +197,9 @@ TEST_F(CorrectedClock, ScansAndFlushesExpireKeysForGood) {
 
 TEST_F(CorrectedClock, ACloseAfterManyExpiriesKeepsTheNextKey) {
   constexpr int kKeys = 1000;
-  for (int i = 1; i <= kKeys + 1; ++i)
-    ASSERT_OK(db_->set("k" + std::to_string(kKeys + i), "v", {.ttl = seconds(i)}));
+  Batch batch;  // one commit, because closing would flush a long WAL and drop what has expired
+  for (int i = 1; i <= kKeys + 1; ++i) batch.set("k" + std::to_string(kKeys + i), "v", seconds(i));
+  ASSERT_OK(db_->write(batch));
   sim_->set_wall_clock_us(sim_->wall_clock_us() + kErrorUs);
   sim_->record_history(false);
   sim_->record_history(true);
