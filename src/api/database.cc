@@ -77,7 +77,10 @@ Result<std::unique_ptr<Engine>> open_engine(const std::string& path, const Optio
 template <typename Open>
 auto open_checked(const Database& database, const Open& open) {
   const InnerCalls inner;
-  return hand_out(open(), inner.is_outermost() ? DatabaseInternals::lease(database) : nullptr);
+  auto range = open();
+  if (inner.is_outermost())
+    range_internal::Access::attach(&range, DatabaseInternals::lease(database));
+  return range;
 }
 
 // Has the calls of a transaction checked, unless the library needs it for a call of its own.

@@ -21,6 +21,8 @@ class RangeSources final : public Recycled<RangeSources> {
   // `visible`: the sequence that is read at. `reusable`: they may be renewed.
   RangeSources(std::shared_ptr<const ReadView> view, SequenceNumber visible, bool reverse,
                bool reusable);
+  // Inlined, it would make the destructor of each empty pointer to one a call.
+  [[gnu::noinline]] ~RangeSources() = default;
 
   const ReadView& view() const { return *view_; }
   PointedValues& values() { return values_; }

@@ -75,6 +75,7 @@ void Handle::release() noexcept {
 }
 
 void Access::attach(Handle* range, std::shared_ptr<void> sink) {
+  if (sink == nullptr) return;
   if (range->cursor_ == nullptr) {  // it needs no database
     range->cursor_ = new FailedCursor(std::move(range->failure_));
     sink = sink_in(sink).shared_from_this();

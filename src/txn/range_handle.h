@@ -10,6 +10,7 @@
 namespace ashlar {
 
 struct range_internal::Access {
+  // As hand_out(), in place.
   static void attach(Handle* range, std::shared_ptr<void> sink);
 };
 
@@ -18,7 +19,7 @@ struct range_internal::Access {
 template <typename Range>
 Range hand_out(Range range, std::shared_ptr<void> sink) {
   Range given(std::move(range));
-  if (sink != nullptr) range_internal::Access::attach(&given, std::move(sink));
+  range_internal::Access::attach(&given, std::move(sink));
   return given;
 }
 
