@@ -200,14 +200,17 @@ class Db : public document_internal::Calls<document_internal::OnDatabase> {
   // A read can already show that the transaction will conflict.
   template <typename Body>
   Status attempt(Transaction& transaction, Body& body) const {
-    Tx tx(place_.database, std::move(transaction));
+    struct Lent {
+      ~Lent() { owner = std::move(tx.transaction()); }
+      Transaction& owner;
+      Tx tx;
+    } lent{transaction, Tx(place_.database, std::move(transaction))};
     try {
-      body(tx);
+      body(lent.tx);
     } catch (const Error& error) {
       if (error.is(StatusCode::kConflict)) return error.status();
       throw;
     }
-    transaction = std::move(tx.transaction());
     return {};
   }
 };

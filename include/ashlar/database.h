@@ -271,6 +271,11 @@ class Database {
   // expired, unless another commit came in between or it renews them.
   static std::chrono::microseconds pause_after(int conflicts);
   Transaction begin_after(int conflicts, const TransactionOptions& options = {});
+  // As begin_after(), with the shortcuts of transact(). An update() of a document that is not read
+  // is made again at the commit, instead of conflicting. After connect(), a write that needs no
+  // answer travels with the next request, unless the attempt `is_last`. If it fails, the attempt
+  // ends with kConflict, and the next one gets the error from that write.
+  Transaction begin_attempt(int conflicts, bool is_last, const TransactionOptions& options = {});
 
   // The simple form, bound to the calling thread: from begin_transaction() to commit() or
   // rollback() every call of this thread on this database that names no snapshot is part of the

@@ -164,6 +164,10 @@ class Transaction {
   // Undoes the writes since; the savepoint stays. kNotFound for no such name. Reads stay read.
   Status rollback_to(std::string_view name);
 
+  // For one from Database::begin_attempt() whose body has failed: sends its queued writes. After
+  // kConflict, run the body again, since its error may follow from a write that has failed.
+  Status confirm_writes();
+
   // Ends the transaction.
   //   kConflict   another commit changed what this one read (or, under kSnapshot, wrote), at the
   //               key that the message names. Nothing was written: run the transaction again.

@@ -102,6 +102,20 @@ auto begin_checked(const Database& database, const TransactionOptions& options,
   return begun;
 }
 
+// The body's error may follow from a queued write that has failed, which makes it a conflict.
+Status run_body(Transaction& transaction, const std::function<Status(Transaction&)>& body) {
+  Status done;
+  try {
+    done = body(transaction);
+  } catch (const std::exception&) {
+    if (Status sent = transaction.confirm_writes(); sent.is(StatusCode::kConflict)) return sent;
+    throw;
+  }
+  if (done.ok() || done.is(StatusCode::kConflict)) return done;
+  Status sent = transaction.confirm_writes();
+  return sent.is(StatusCode::kConflict) ? sent : done;
+}
+
 }  // namespace
 
 Database::Database(std::unique_ptr<Parts> parts)
@@ -212,7 +226,10 @@ Status Database::set(Text key, Text value, const WriteOptions& options) {
         ASHLAR_TRY(check_value(value));
         ASHLAR_TRY_ASSIGN(const uint64_t expires_at_ms, engine_->expiry_of(options.ttl));
         const StoredValue after{value, expires_at_ms};
-        return write_indexed(*engine_, set, stored, &after, options.durability);
+        Status written = write_indexed(*engine_, set, stored, &after, options.durability);
+        if (!written.is(StatusCode::kConflict)) return written;
+        return parts_->write_path().run_on_key(
+            key, options, "set", [&](Transaction& tx) { return tx.set(key, value, options.ttl); });
       });
 }
 
@@ -452,7 +469,7 @@ Result<int64_t> Database::increment(Text key, Integer delta, const WriteOptions&
   ASHLAR_TRY_ASSIGN(const uint64_t expires_at_ms, engine_->expiry_of(options.ttl));
   const StoredKey stored(key);
   return parts_->write_path().run(
-      options, "increment", [&](const IndexSet& set) { return set.covers(stored); },
+      key, options, "increment", [&](const IndexSet& set) { return set.covers(stored); },
       [&](uint64_t rules) -> Result<int64_t> {
         IncrementGate gate(stored, delta, expires_at_ms);
         Commit commit;
@@ -482,7 +499,7 @@ Result<bool> Database::compare_and_set(Text key, OptionalText expected, Optional
   ASHLAR_TRY_ASSIGN(const uint64_t expires_at_ms, engine_->expiry_of(options.ttl));
   const StoredKey stored(key);
   return parts_->write_path().run(
-      options, "compare_and_set", [&](const IndexSet& set) { return set.covers(stored); },
+      key, options, "compare_and_set", [&](const IndexSet& set) { return set.covers(stored); },
       [&](uint64_t rules) -> Result<bool> {
         CompareAndSetGate gate(stored, expected);
         BegunCommit begun(*engine_, rules);
@@ -561,7 +578,7 @@ Status Database::expire(Text key, std::chrono::system_clock::time_point at,
 Transaction Database::begin(const TransactionOptions& options) {
   return begin_checked(*this, options, [&] {
     return engine_ == nullptr
-               ? parts_->delegate->begin(options, -1)
+               ? parts_->delegate->begin(options, {})
                : parts_->bypass_check.begin(*engine_, options, parts_->indexes.get());
   });
 }
@@ -570,25 +587,39 @@ std::chrono::microseconds Database::pause_after(int conflicts) {
   return ashlar::pause_after(conflicts, *real_env());
 }
 
-Transaction Database::begin_after(int conflicts, const TransactionOptions& options) {
-  const std::chrono::milliseconds turn = turn_after(conflicts);
-  if (engine_ == nullptr && !options.read_only)
-    return begin_checked(*this, options,
-                         [&] { return parts_->delegate->begin(options, conflicts); });
-  if (conflicts <= 0 || options.read_only) return begin(options);
+Transaction DatabaseInternals::begin(Database& database, const TransactionOptions& options,
+                                     const rpc::Attempt& attempt) {
+  if (options.read_only) return database.begin(options);
+  if (database.engine_ == nullptr) {
+    return begin_checked(database, options,
+                         [&] { return database.parts_->delegate->begin(options, attempt); });
+  }
+  const std::chrono::milliseconds turn = turn_after(attempt.conflicts);
   // A retry would conflict again with a commit that still waits for its sync.
-  if (!engine_->is_inherited()) engine_->go_first(turn);
-  if (turn.count() == 0) return begin(options);
-  Transaction transaction = begin(options);
-  DatabaseInternals::state(transaction)->adopt_turn();
+  if (attempt.conflicts > 0 && !database.engine_->is_inherited()) database.engine_->go_first(turn);
+  Transaction transaction = database.begin(options);
+  if (turn.count() > 0) state(transaction)->adopt_turn();
+  if (attempt.rebases) state(transaction)->allow_rebase();
   return transaction;
+}
+
+Transaction Database::begin_after(int conflicts, const TransactionOptions& options) {
+  return DatabaseInternals::begin(*this, options, {conflicts});
+}
+
+Transaction Database::begin_attempt(int conflicts, bool is_last,
+                                    const TransactionOptions& options) {
+  if (conflicts < 0) return begin(options);
+  // On a gateway the reads of attempts 0 and 1 may conflict, which those of the last one must not.
+  return DatabaseInternals::begin(*this, options,
+                                  {is_last && conflicts < 2 ? -1 : conflicts, true, !is_last});
 }
 
 Status Database::begin_transaction(const TransactionOptions& options) {
   ASHLAR_TRY(require_unbound());
   const auto try_begin = [&] {
     return engine_ != nullptr ? Result<Transaction>(begin(options))
-                              : parts_->delegate->try_begin(options, -1);
+                              : parts_->delegate->try_begin(options, {});
   };
   ASHLAR_TRY_ASSIGN(Transaction begun, begin_checked(*this, options, try_begin));
   rpc::usage_of(DatabaseInternals::state(begun)).release_database();  // which owns it
@@ -641,11 +672,11 @@ Status Database::run_attempts(const TransactionOptions& options,
   ASHLAR_TRY(require_unbound());
   Env& env = engine_ != nullptr ? engine_->env() : *real_env();
   for (int conflicts = 0;; env.sleep(ashlar::pause_after(++conflicts, env))) {
-    Transaction transaction = begin_after(conflicts, options);
+    Transaction transaction = begin_attempt(conflicts, conflicts == kMostConflicts, options);
     // A body that writes through the database must not wait for its own turn.
     if (const auto& state = DatabaseInternals::state(transaction)) state->lend_turn();
     const OutsideWrites outside(&rpc::usage_of(DatabaseInternals::state(transaction)));
-    Status done = body(transaction);
+    Status done = run_body(transaction, body);
     if (done.ok() && transaction.is_open()) done = transaction.commit();
     if (done.is(StatusCode::kConflict))
       parts_->usage->warn_of(check_conflict(done.message(), outside.keys()));

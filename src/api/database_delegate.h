@@ -20,9 +20,10 @@ class DatabaseDelegate : public Delegate {
 
   // These mean the same as in Database. A transaction or snapshot that could not be opened returns
   // that failure from each call.
-  virtual Transaction begin(const TransactionOptions& options, int conflicts) = 0;
+  virtual Transaction begin(const TransactionOptions& options, const Attempt& attempt) = 0;
   // As begin(), but returns that failure at once.
-  virtual Result<Transaction> try_begin(const TransactionOptions& options, int conflicts) = 0;
+  virtual Result<Transaction> try_begin(const TransactionOptions& options,
+                                        const Attempt& attempt) = 0;
   virtual Snapshot snapshot() = 0;
   virtual Result<ChangeFeed> changes(const ChangeOptions& options) = 0;
   virtual const std::string& path() const = 0;

@@ -112,6 +112,17 @@ Result<std::string> changed_text(std::string_view key, std::string_view value,
   return to_json(document, KeptSpelling::kAll);
 }
 
+Status DocumentPatch::apply(std::string_view stored_key, TransactionState& state) const {
+  std::string value;
+  uint64_t expires_at_ms = 0;
+  const Status found = state.get(stored_key, &value, &expires_at_ms);
+  const bool is_insert = is_upsert && found.is(StatusCode::kNotFound);
+  if (!is_insert) ASHLAR_TRY(found);
+  if (is_insert) value = "{}";
+  ASHLAR_TRY_ASSIGN(const std::string changed, changed_text(name, value, changes, is_insert));
+  return state.set_until(stored_key, changed, is_insert ? new_expires_at_ms : expires_at_ms);
+}
+
 Result<std::string> Database::get_path(Text key, Text path, const ReadOptions& options) const {
   ASHLAR_TRY_ASSIGN(const PinnedValue value, get_pinned(key, options));
   return text_at(key, value.view(), path);
@@ -125,8 +136,8 @@ Status Database::update(Text key, const Update& update, const WriteOptions& opti
   if (engine_ == nullptr) [[unlikely]]
     return parts_->delegate->perform(call);
   if (auto* tx = bound_for_write()) return tx->update(key, update, options.ttl);
-  return parts_->write_path().run_transaction(
-      options, "update", [&](Transaction& tx) { return tx.update(key, update, options.ttl); });
+  return parts_->write_path().run_on_key(
+      key, options, "update", [&](Transaction& tx) { return tx.update(key, update, options.ttl); });
 }
 
 Result<std::string> Transaction::get_path(Text key, Text path) {
@@ -149,18 +160,15 @@ Status Transaction::update(std::string_view key, const Update& update,
     ASHLAR_TRY(check->check_write(call));
   if (state_ == nullptr) return rpc::delegate_of(state_)->perform(call);
   ASHLAR_TRY(state_->usable());
-  ASHLAR_TRY_ASSIGN(const uint64_t new_expires_at_ms, state_->engine().expiry_of(ttl));
-  ASHLAR_TRY_ASSIGN(const JsonUpdate changes, parse_changes(update));
+  ASHLAR_TRY_ASSIGN(const uint64_t new_expires_at_ms, state_->expiry_of(ttl));
+  ASHLAR_TRY_ASSIGN(JsonUpdate changes, parse_changes(update));
   ASHLAR_TRY(check_key(key));
+  const auto patch = std::make_shared<const DocumentPatch>(
+      DocumentPatch{std::string(key), std::move(changes), update.is_upsert(), new_expires_at_ms});
   const StoredKey stored(key);
-  std::string value;
-  uint64_t expires_at_ms = 0;
-  const Status found = state_->get(stored, &value, &expires_at_ms);
-  const bool is_insert = update.is_upsert() && found.is(StatusCode::kNotFound);
-  if (!is_insert) ASHLAR_TRY(found);
-  if (is_insert) value = "{}";
-  ASHLAR_TRY_ASSIGN(const std::string changed, changed_text(key, value, changes, is_insert));
-  return state_->set_until(stored, changed, is_insert ? new_expires_at_ms : expires_at_ms);
+  return state_->change_key(
+      stored, [&] { return patch->apply(stored, *state_); },
+      [patch](TransactionState& state) { return patch->apply(StoredKey(patch->name), state); });
 }
 
 }  // namespace ashlar

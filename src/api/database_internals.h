@@ -14,6 +14,8 @@ struct DatabaseInternals {
                                                               bool is_shared = true);
   ASHLAR_HIDDEN static std::unique_ptr<Database> with_delegate(
       std::unique_ptr<rpc::DatabaseDelegate> delegate, const Logger& logger);
+  ASHLAR_HIDDEN static Transaction begin(Database& database, const TransactionOptions& options,
+                                         const rpc::Attempt& attempt);
   // Null unless the database comes from connect(). Such a database has no engine or indexes.
   static rpc::DatabaseDelegate* delegate(const Database& database) {
     return database.parts_->delegate.get();

@@ -21,6 +21,7 @@ class DirectGate {
   class Use {
    public:
     explicit operator bool() const { return database_ != nullptr; }
+    Database& operator*() const { return *database_; }
     Database* operator->() const { return database_; }
 
    private:

@@ -17,4 +17,16 @@ Result<JsonUpdate> parse_changes(const Update& update);
 Result<std::string> changed_text(std::string_view key, std::string_view value,
                                  const JsonUpdate& changes, bool is_insert);
 
+class TransactionState;
+
+// One call of update().
+struct DocumentPatch {
+  Status apply(std::string_view stored_key, TransactionState& state) const;
+
+  std::string name;  // of the key, for messages
+  JsonUpdate changes;
+  bool is_upsert = false;
+  uint64_t new_expires_at_ms = 0;  // of a document that it inserts
+};
+
 }  // namespace ashlar

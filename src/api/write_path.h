@@ -1,7 +1,9 @@
 // Which way a write goes that belongs to no transaction of the caller's.
 #pragma once
 
+#include <functional>
 #include <memory>
+#include <optional>
 #include <type_traits>
 #include <utility>
 
@@ -12,6 +14,7 @@
 #include "base/try.h"
 #include "db/engine.h"
 #include "index/index_catalogue.h"
+#include "txn/delegate.h"
 #include "txn/transaction_state.h"
 
 namespace ashlar {
@@ -29,8 +32,8 @@ class WritePath {
   // body(Transaction&) in a transaction; either again until it meets no other commit. Both return
   // the same type, a Status or a Result.
   template <typename Covered, typename Direct, typename Body>
-  auto run(const WriteOptions& options, const char* owner, Covered&& covered, Direct&& direct,
-           Body&& body) const -> std::invoke_result_t<Body&, Transaction&> {
+  auto run(std::string_view key, const WriteOptions& options, const char* owner, Covered&& covered,
+           Direct&& direct, Body&& body) const -> std::invoke_result_t<Body&, Transaction&> {
     while (true) {
       uint64_t rules = engine_.write_rules();
       if (rules % 2 != 0) [[unlikely]] {
@@ -43,7 +46,7 @@ class WritePath {
       auto result = direct(rules);
       if (!status_of(result).is(StatusCode::kConflict)) return result;  // [ENG-4]
     }
-    return run_transaction(options, owner, std::forward<Body>(body));
+    return run_on_key(key, options, owner, body);
   }
 
   // Calls direct(rules), or, if covered(IndexSet) says so, indexed(IndexSet), which writes the
@@ -66,10 +69,36 @@ class WritePath {
     }
   }
 
+  // As run_transaction(), for a body that changes only this key. Its commit runs it again if the
+  // key has changed [TXN-9], so that the updates of a hot key share a sync.
+  template <typename Body, typename Outcome = std::invoke_result_t<const Body&, Transaction&>>
+  Outcome run_on_key(std::string_view key, const WriteOptions& options, const char* owner,
+                     const Body& body) const {
+    std::optional<Outcome> outcome;
+    const std::function<Status(Transaction&)> change = [&](Transaction& transaction) {
+      return status_of(outcome.emplace(body(transaction)));
+    };
+    ASHLAR_TRY(run_states(options, owner, [&](const std::shared_ptr<TransactionState>& state) {
+      state->allow_rebase();
+      ASHLAR_TRY(rpc::change_key(*state, key, change));
+      return state->commit();
+    }));
+    return *std::move(outcome);
+  }
+
   // Runs body(Transaction&) in a transaction, again until it meets no other.
   template <typename Body>
-  auto run_transaction(const WriteOptions& options, const char* owner, Body&& body) const
-      -> std::invoke_result_t<Body&, Transaction&> {
+  Status run_transaction(const WriteOptions& options, const char* owner, const Body& body) const {
+    return run_states(options, owner, [&](std::shared_ptr<TransactionState> state) {
+      Transaction transaction(std::move(state));
+      ASHLAR_TRY(body(transaction));
+      return transaction.commit();
+    });
+  }
+
+ private:
+  template <typename Run>
+  Status run_states(const WriteOptions& options, const char* owner, const Run& run) const {
     ASHLAR_TRY(engine_.check_process());
     for (BackOff back_off(engine_);; back_off.pause()) {
       auto state = std::make_shared<TransactionState>(
@@ -78,16 +107,11 @@ class WritePath {
               .isolation = Isolation::kSnapshot, .durability = options.durability, .owner = owner},
           &indexes_);
       state->set_validates_expiry(true);
-      Transaction transaction(std::move(state));
-      auto result = body(transaction);
-      const Status outcome = status_of(result);
-      const Status done = outcome.ok() ? transaction.commit() : outcome;
-      if (done.ok()) return result;
+      Status done = run(std::move(state));
       if (!done.is(StatusCode::kConflict)) return done;
     }
   }
 
- private:
   Engine& engine_;
   const IndexCatalogue& indexes_;
 };

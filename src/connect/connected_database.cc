@@ -7,6 +7,7 @@
 #include "connect/execute.h"
 #include "connect/polling_feed.h"
 #include "remote/handles.h"
+#include "remote/write_queue.h"
 
 namespace ashlar::sharing {
 namespace {
@@ -41,8 +42,9 @@ class ConnectedDatabase final : public rpc::DatabaseDelegate {
     return direct_reader(nullptr);
   }
   ThreadTransactions& bound() override { return process().bound; }
-  Transaction begin(const TransactionOptions& options, int conflicts) override;
-  Result<Transaction> try_begin(const TransactionOptions& options, int conflicts) override;
+  Transaction begin(const TransactionOptions& options, const rpc::Attempt& attempt) override;
+  Result<Transaction> try_begin(const TransactionOptions& options,
+                                const rpc::Attempt& attempt) override;
   Snapshot snapshot() override;
   Result<ChangeFeed> changes(const ChangeOptions& options) override {
     return open_polling_feed(*this, options);
@@ -128,15 +130,18 @@ rpc::Scan ConnectedDatabase::scan(const Call& call) {
   return {std::make_unique<remote::OwnedCursor>(std::move(rows))};
 }
 
-Result<Transaction> ConnectedDatabase::try_begin(const TransactionOptions& options, int conflicts) {
-  if (!is_read_only_) return process().endpoint->begin(options, conflicts);
+Result<Transaction> ConnectedDatabase::try_begin(const TransactionOptions& options,
+                                                 const rpc::Attempt& attempt) {
+  if (!is_read_only_)
+    return process().endpoint->begin(options, remote::without_failing_queue(attempt));
   TransactionOptions reading = options;
   reading.read_only = true;
-  return process().endpoint->begin(reading, -1);
+  return process().endpoint->begin(reading, {});
 }
 
-Transaction ConnectedDatabase::begin(const TransactionOptions& options, int conflicts) {
-  Result<Transaction> begun = try_begin(options, conflicts);
+Transaction ConnectedDatabase::begin(const TransactionOptions& options,
+                                     const rpc::Attempt& attempt) {
+  Result<Transaction> begun = try_begin(options, attempt);
   if (begun.ok()) return *std::move(begun);
   return remote::make_transaction(remote::failed_counterpart(begun.status()), options);
 }

@@ -5,6 +5,8 @@
 
 #include "api/database_internals.h"
 #include "ashlar/size.h"
+#include "base/head_mark.h"
+#include "base/key_space.h"
 #include "txn/range_cursor.h"
 
 namespace ashlar::sharing {
@@ -120,6 +122,14 @@ Result<Answer> execute_write(Target& target, const Call& call, const Ttl& ttl,
   }
 }
 
+Status replace_value(Transaction& transaction, const Call& call) {
+  TransactionState& state = *DatabaseInternals::state(transaction);
+  const StoredKey key(call.key);
+  uint64_t expiry = 0;
+  ASHLAR_TRY(state.get(key, nullptr, &expiry));
+  return state.set_until(key, call.value, deadline_of(expiry));
+}
+
 Result<std::string> token_at(const Database& database, const Snapshot* snapshot) {
   ASHLAR_TRY_ASSIGN(const ChangeFeed feed, database.changes({.snapshot = snapshot}));
   return feed.token();
@@ -197,6 +207,8 @@ Result<Answer> execute(Database& database, const Call& call) {
 }
 
 Result<Answer> execute(Transaction& transaction, const Call& call) {
+  if (call.method == Method::kReplace) return answer_of(replace_value(transaction, call));
+  if (call.method == Method::kConfirm) return Answer();
   if (is_write(call.method)) return execute_write(transaction, call, call.write.ttl);
   if (call.method == Method::kSavepoint) return answer_of(transaction.savepoint(call.key));
   if (call.method == Method::kRollbackTo) return answer_of(transaction.rollback_to(call.key));

@@ -7,6 +7,7 @@
 #include "api/back_off.h"
 #include "base/best_effort.h"
 #include "base/coding.h"
+#include "connect/request_queue.h"
 #include "connect/saved_rows.h"
 #include "remote/handles.h"
 
@@ -28,19 +29,35 @@ Outcome or_lost(StatusCode code, Outcome outcome) {
 
 class GuestCursor final : public DocumentCursor {
  public:
-  GuestCursor(std::shared_ptr<HolderLink> link, Progress progress, StatusCode code_of_loss)
-      : link_(std::move(link)), progress_(std::move(progress)), code_of_loss_(code_of_loss) {}
+  GuestCursor(std::shared_ptr<HolderLink> link, const Call& call, StatusCode code_of_loss)
+      : link_(std::move(link)),
+        progress_(progress_of(call)),
+        code_of_loss_(code_of_loss),
+        first_rows_(call.number > 0 ? static_cast<uint64_t>(call.number) : kFirstPageRows) {}
   ~GuestCursor() override {
+    if (queue_ != nullptr) best_effort([this] { queue_->end_scan(scan_); });
     if (page_.cursor == 0 || saved_ != nullptr) return;
     link_->release(page_.cursor);
     best_effort([this] { ::unlink(link_->path_of_saved_rows(page_.cursor).c_str()); });
   }
 
   static rpc::Scan open(std::shared_ptr<HolderLink> link, uint64_t source, const Call& call,
-                        StatusCode code_of_loss, bool is_cautious = false) {
-    auto cursor = std::make_unique<GuestCursor>(std::move(link), progress_of(call), code_of_loss);
-    cursor->is_cautious_ = is_cautious;
+                        StatusCode code_of_loss) {
+    auto cursor = std::make_unique<GuestCursor>(std::move(link), call, code_of_loss);
     ASHLAR_TRY(cursor->fetch(source, call));
+    cursor->next();
+    return {std::move(cursor)};
+  }
+
+  static rpc::Scan open_in(std::shared_ptr<RequestQueue> queue, const Call& call,
+                           StatusCode code_of_loss, bool validates_reads) {
+    auto cursor = std::make_unique<GuestCursor>(queue->link(), call, code_of_loss);
+    cursor->is_cautious_ = validates_reads && !queue->link()->takes_queues();
+    if (validates_reads && !cursor->is_cautious_) {
+      cursor->scan_ = queue->begin_scan();
+      cursor->queue_ = queue;
+    }
+    ASHLAR_TRY(cursor->take_page(queue->exchange(cursor->sized(call), cursor->scan_)));
     cursor->next();
     return {std::move(cursor)};
   }
@@ -50,6 +67,7 @@ class GuestCursor final : public DocumentCursor {
     if (status_.ok() && rows_.left() == 0 && page_.cursor != 0) {
       status_ = or_lost(code_of_loss_, turn_page());
     }
+    if (queue_ != nullptr) queue_->note_step(scan_);
     if (!status_.ok()) return;
     if (rows_.left() == 0) {
       status_ = page_.end;
@@ -80,20 +98,28 @@ class GuestCursor final : public DocumentCursor {
     return {};
   }
 
-  Status fetch(uint64_t object, Call call) {
-    const uint64_t rows = is_cautious_ ? remote::cautious_page_rows(rows_shown_)
-                                       : std::max(kFirstPageRows, rows_shown_);
+  Call sized(Call call) const {
+    const uint64_t rows =
+        is_cautious_ ? remote::cautious_page_rows(rows_shown_) : std::max(first_rows_, rows_shown_);
     call.number = static_cast<int64_t>(std::min(rows, kMaximumPageRows));
-    ASHLAR_TRY_ASSIGN(
-        page_, rpc::value_in<rpc::Page>(answer_in(link_->exchange(object, call, progress_))));
+    return call;
+  }
+  Status take_page(Result<Reply> reply) {
+    ASHLAR_TRY_ASSIGN(page_, rpc::value_in<rpc::Page>(answer_in(std::move(reply))));
     rows_ = ByteReader(page_.rows);
     return {};
+  }
+  Status fetch(uint64_t object, const Call& call) {
+    return take_page(link_->exchange(object, sized(call), progress_));
   }
 
   const std::shared_ptr<HolderLink> link_;
   const Progress progress_;
   const StatusCode code_of_loss_;
+  const uint64_t first_rows_;
   bool is_cautious_ = false;
+  std::shared_ptr<RequestQueue> queue_;  // if it reports its steps, as this scan
+  uint64_t scan_ = 0;
   uint64_t rows_shown_ = 0;
   std::unique_ptr<SavedRows> saved_;
   rpc::Page page_;
@@ -129,64 +155,74 @@ class GuestTransaction final : public rpc::Delegate {
       : link_(std::move(link)), slots_(slots), slot_(slots.take()), code_of_loss_(code_of_loss) {}
   // NOLINTNEXTLINE(bugprone-exception-escape): variant::emplace cannot throw bad_variant_access
   ~GuestTransaction() override {
-    link_->release(object_);
+    if (queue_ != nullptr) queue_->release();
     if (!has_asked_for_turn_) return;
     best_effort([this] { static_cast<void>(link_->run(0, {.method = Method::kGoFirst}).ok()); });
   }
 
-  Status begin(const TransactionOptions& options, int conflicts) {
-    const Call call{.method = Method::kBegin, .number = conflicts, .transaction = &options};
+  Status begin(const TransactionOptions& options, const rpc::Attempt& attempt) {
+    const Call call{.method = Method::kBegin,
+                    .number = std::max(attempt.conflicts, 0),
+                    .reverse = attempt.rebases,
+                    .transaction = &options};
+    const auto turn = turn_after(attempt.conflicts);
+    validates_reads_ = remote::validates_reads(options);
+    if (attempt.may_queue && link_->takes_queues() && turn.count() == 0) {
+      queue_ = std::make_shared<RequestQueue>(link_, link_->new_object());
+      queue_->push(call);
+      return {};
+    }
     ASHLAR_TRY_ASSIGN(const auto opened, rpc::value_in<rpc::Opened>(link_->run(0, call)));
+    if (opened.sequence >= kTakesQueues) link_->note_takes_queues();
     // A holder of 0.3.0 needs a call of its own for the turn, before the transaction begins.
-    if (const auto turn = turn_after(conflicts); opened.sequence == 0 && turn.count() > 0) {
+    if (opened.sequence < kTakesTurns && turn.count() > 0) {
       link_->release(opened.object);
       ASHLAR_TRY(link_->run(0, {.method = Method::kGoFirst, .number = turn.count()}).status());
       has_asked_for_turn_ = true;
-      return begin(options, 0);
+      return begin(options, {});
     }
-    object_ = opened.object;
-    validates_reads_ = remote::validates_reads(options);
+    queue_ = std::make_shared<RequestQueue>(link_, opened.object);
     return {};
   }
 
   Result<Answer> run(const Call& call) override {
-    if (call.method == Method::kCommit && has_written_ && failure_.ok()) return commit(call);
+    const Status failure = or_lost(code_of_loss_, queue_->failure());
+    if (call.method == Method::kCommit && has_written_ && failure.ok()) return commit(call);
     if (call.method == Method::kCommit || call.method == Method::kRollback) {
-      link_->release(std::exchange(object_, 0));
+      queue_->release();
       slots_.give_back(slot_);
-      return answer_of(failure_);
+      return answer_of(failure);
     }
-    ASHLAR_TRY(failure_);
+    ASHLAR_TRY(failure);
     has_written_ = has_written_ || is_write(call.method);
-    Result<Reply> reply = or_lost(code_of_loss_, link_->exchange(object_, call, progress_of(call)));
-    failure_ = reply.status();
-    return answer_in(std::move(reply));
+    if (call.is_queued) queue_->push(call);
+    if (call.is_queued || (call.method == Method::kConfirm && !queue_->has_writes()))
+      return Answer();
+    return answer_in(or_lost(code_of_loss_, queue_->exchange(call)));
   }
 
   rpc::Scan scan(const Call& call) override {
-    ASHLAR_TRY(failure_);
+    ASHLAR_TRY(or_lost(code_of_loss_, queue_->failure()));
     return or_lost(code_of_loss_,
-                   GuestCursor::open(link_, object_, call, code_of_loss_, validates_reads_));
+                   GuestCursor::open_in(queue_, call, code_of_loss_, validates_reads_));
   }
 
  private:
   Result<Answer> commit(const Call& call) {
-    const auto send = [this](const Call& numbered) { return link_->run(object_, numbered); };
-    Result<Answer> answer = or_lost(code_of_loss_, slots_.send_once(call, slot_, send));
-    if (answer.ok()) object_ = 0;
-    return answer;
+    const auto send = [this](const Call& numbered) {
+      return answer_in(queue_->exchange(numbered));
+    };
+    return or_lost(code_of_loss_, slots_.send_once(call, slot_, send));
   }
 
   const std::shared_ptr<HolderLink> link_;
   ReceiptSlots& slots_;
   const rpc::Receipt slot_;
   const StatusCode code_of_loss_;
-  uint64_t object_ = 0;
+  std::shared_ptr<RequestQueue> queue_;  // null until begin() has succeeded
   bool has_written_ = false;
   bool has_asked_for_turn_ = false;
   bool validates_reads_ = false;
-  // Of the connection. The holder may or may not have run that call, so nothing is committed.
-  Status failure_;
 };
 
 }  // namespace
@@ -208,13 +244,14 @@ rpc::Scan Guest::scan(const Call& call) {
   return GuestCursor::open(link_, 0, call, StatusCode::kAborted);
 }
 
-Result<Transaction> Guest::begin(const TransactionOptions& options, int conflicts) {
+Result<Transaction> Guest::begin(const TransactionOptions& options, const rpc::Attempt& attempt) {
   TransactionOptions sent = options;
   sent.durability = options.durability.value_or(durability_);
   auto transaction =
       std::make_shared<GuestTransaction>(link_, slots_, remote::code_of_loss(options));
-  ASHLAR_TRY(transaction->begin(sent, std::max(conflicts, 0)));
-  return remote::make_transaction(std::move(transaction), options);
+  ASHLAR_TRY(transaction->begin(sent, attempt));
+  return remote::make_transaction(std::move(transaction), options,
+                                  attempt.may_queue && link_->takes_queues());
 }
 
 Result<Snapshot> Guest::snapshot() {

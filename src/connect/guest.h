@@ -21,7 +21,8 @@ class Guest final : public Endpoint {
   Status reach() override { return perform({.method = Method::kPing}); }
   Result<Answer> run(const Call& call) override;
   rpc::Scan scan(const Call& call) override;
-  Result<Transaction> begin(const TransactionOptions& options, int conflicts) override;
+  Result<Transaction> begin(const TransactionOptions& options,
+                            const rpc::Attempt& attempt) override;
   Result<Snapshot> snapshot() override;
 
  private:

@@ -157,7 +157,13 @@ void HolderLink::give_back(Lease channel) {
 }
 
 Result<Reply> HolderLink::exchange(uint64_t object, const Call& call, const Progress& progress) {
-  ASHLAR_TRY_ASSIGN(auto channel, send({session_, object, progress != nullptr, call}));
+  return exchange({.object = object, .call = call}, progress);
+}
+
+Result<Reply> HolderLink::exchange(Request request, const Progress& progress) {
+  request.session = session_;
+  request.wants_progress = progress != nullptr;
+  ASHLAR_TRY_ASSIGN(auto channel, send(request));
   Result<Reply> reply = await_reply(*channel, progress);
   if (reply.ok()) {
     give_back(std::move(channel));
@@ -165,7 +171,7 @@ Result<Reply> HolderLink::exchange(uint64_t object, const Call& call, const Prog
     return remote::unreachable("the connection to the folder's holder has ended");
   }
   Status failure = naming_holder(reply.status());
-  if (!may_commit(object, call)) return failure;
+  if (!may_commit(request.object, request.call)) return failure;
   return Status(StatusCode::kUncertain,
                 remote::is_unreachable(failure) ? StatusSubcode::kReplyLost : StatusSubcode::kNone,
                 std::string(remote::uncertain(failure.message()).message()));

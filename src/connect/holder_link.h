@@ -1,6 +1,7 @@
 // A guest's pool of connections to the holder.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <memory>
@@ -29,10 +30,16 @@ class HolderLink {
   //   kBusy                  the holder is silent, and nothing was committed.
   //   kUncertain             the call may have committed; with kReplyLost, it no longer can.
   Result<Reply> exchange(uint64_t object, const Call& call, const Progress& progress);
+  Result<Reply> exchange(Request request, const Progress& progress);
   // Joins the two kinds of failure.
   Result<Answer> run(uint64_t object, const Call& call);
   // Does not wait for the holder.
   void release(uint64_t object) noexcept;
+  // Whether the holder takes queued requests, as far as that is known.
+  bool takes_queues() const { return takes_queues_; }
+  void note_takes_queues() { takes_queues_ = true; }
+  // For an object that a queued request opens. The holder's own numbers are lower.
+  uint64_t new_object() { return ++last_object_; }
   // Where a closing holder leaves the rest of that cursor.
   std::string path_of_saved_rows(uint64_t cursor) const;
 
@@ -54,6 +61,8 @@ class HolderLink {
   const std::shared_ptr<Rendezvous> place_;
   const std::chrono::milliseconds timeout_;
   const uint64_t session_ = random_id();
+  std::atomic<bool> takes_queues_{false};
+  std::atomic<uint64_t> last_object_{UINT64_MAX / 4 * 3};
   Mutex mutex_;
   std::condition_variable changed_;
   std::vector<std::unique_ptr<Channel>> idle_ ASHLAR_GUARDED_BY(mutex_);

@@ -1,5 +1,6 @@
 #include "connect/own_route.h"
 
+#include "api/database_internals.h"
 #include "remote/handles.h"
 
 namespace ashlar::sharing {
@@ -88,9 +89,10 @@ rpc::Scan OwnRoute::scan(const Call& call) {
   return keeping(held, gate_->holder().scan(call));
 }
 
-Result<Transaction> OwnRoute::begin(const TransactionOptions& options, int conflicts) {
-  return rpc::delegating_transaction(
-      std::make_shared<OwnTransaction>(hold(use_->begin_after(conflicts, options), gate_, &use_)));
+Result<Transaction> OwnRoute::begin(const TransactionOptions& options,
+                                    const rpc::Attempt& attempt) {
+  return rpc::delegating_transaction(std::make_shared<OwnTransaction>(
+      hold(DatabaseInternals::begin(*use_, options, attempt), gate_, &use_)));
 }
 
 Result<Snapshot> OwnRoute::snapshot() {

@@ -18,7 +18,8 @@ class OwnRoute final : public Endpoint {
 
   Result<Answer> run(const Call& call) override { return gate_->holder().run(call); }
   rpc::Scan scan(const Call& call) override;
-  Result<Transaction> begin(const TransactionOptions& options, int conflicts) override;
+  Result<Transaction> begin(const TransactionOptions& options,
+                            const rpc::Attempt& attempt) override;
   Result<Snapshot> snapshot() override;
 
  private:

@@ -36,27 +36,45 @@ Result<bool> ReceiptStore::enable() {
   return enabled;
 }
 
+Status ReceiptStore::add_receipt(Transaction& transaction, const rpc::Receipt& receipt,
+                                 const Answer& answer) const {
+  TransactionState& state = *DatabaseInternals::state(transaction);
+  if (receipt.slot == 0 || state.writes().empty() || !is_enabled_) return {};
+  std::string record;  // [SHARE-2]
+  append_varint(&record, receipt.number);
+  encode(answer, &record);
+  return state.set(key_of_slot(receipt.slot), record, kReceiptLifetime);
+}
+
 Status ReceiptStore::commit(Transaction& transaction, const rpc::Receipt& receipt,
                             const Answer& answer) {
-  TransactionState& state = *DatabaseInternals::state(transaction);
-  if (receipt.slot == 0 || state.writes().empty()) return transaction.commit();
-  ASHLAR_TRY_ASSIGN(const bool is_enabled, enable());
-  if (is_enabled) {  // [SHARE-2]
-    std::string record;
-    append_varint(&record, receipt.number);
-    encode(answer, &record);
-    ASHLAR_TRY(state.set(key_of_slot(receipt.slot), record, kReceiptLifetime));
-  }
+  if (receipt.slot != 0 && !DatabaseInternals::state(transaction)->writes().empty())
+    ASHLAR_TRY(enable().status());
+  ASHLAR_TRY(add_receipt(transaction, receipt, answer));
   return transaction.commit();
 }
 
 Result<Answer> ReceiptStore::attempt(const Call& call) {
   Transaction transaction =
       database_.begin({.durability = call.write.durability, .owner = "guest"});
-  if (call.batch != nullptr || call.query != nullptr)
-    DatabaseInternals::ignoring_expiry(transaction);
-  Result<Answer> answer = execute(transaction, call);
-  if (answer.ok()) ASHLAR_TRY(commit(transaction, call.receipt, *answer));
+  const bool has_one_key = call.batch == nullptr && call.query == nullptr;
+  if (!has_one_key) DatabaseInternals::ignoring_expiry(transaction);
+  // Enabling receipts and correcting the clock commit, which a rebase cannot.
+  if (!has_one_key || !is_enabled_ || call.method == Method::kExpire) {
+    Result<Answer> answer = execute(transaction, call);
+    if (answer.ok()) ASHLAR_TRY(commit(transaction, call.receipt, *answer));
+    return answer;
+  }
+  // [TXN-9] The receipt has the answer, so a rebase writes it again too.
+  Answer answer;
+  const std::function<Status(Transaction&)> change = [&](Transaction& on) -> Status {
+    ASHLAR_TRY_ASSIGN(answer, execute(on, call));
+    return add_receipt(on, call.receipt, answer);
+  };
+  TransactionState& state = *DatabaseInternals::state(transaction);
+  state.allow_rebase();
+  ASHLAR_TRY(rpc::change_key(state, call.key, change));
+  ASHLAR_TRY(transaction.commit());
   return answer;
 }
 

@@ -36,6 +36,8 @@ class ReceiptStore {
   Result<Answer> find(const rpc::Receipt& receipt);
 
  private:
+  Status add_receipt(Transaction& transaction, const rpc::Receipt& receipt,
+                     const Answer& answer) const;
   Result<Answer> attempt(const Call& call);
 
   Database& database_;

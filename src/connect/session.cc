@@ -6,6 +6,8 @@
 #include <optional>
 #include <utility>
 
+#include "api/database_internals.h"
+#include "base/best_effort.h"
 #include "base/coding.h"
 #include "connect/saved_rows.h"
 
@@ -26,8 +28,29 @@ struct Session::Source {
 
   Mutex mutex;
   std::optional<Transaction> transaction;
+  // [TXN-10] Of the scans whose use the guest has not reported yet.
+  std::map<uint64_t, std::shared_ptr<PrefetchedReads>> scans;
   std::optional<Snapshot> snapshot;
   bool may_write = false;
+};
+
+// While it exists, a cursor of the source reads ahead of its guest. `reads` may be null.
+class Session::Prefetching {
+ public:
+  Prefetching(const Source& source, PrefetchedReads* reads)
+      : state_(reads != nullptr && source.transaction
+                   ? DatabaseInternals::state(*source.transaction).get()
+                   : nullptr) {
+    if (state_ != nullptr) state_->record_through(reads);
+  }
+  ~Prefetching() {
+    if (state_ != nullptr) state_->record_through(nullptr);
+  }
+  Prefetching(const Prefetching&) = delete;
+  Prefetching& operator=(const Prefetching&) = delete;
+
+ private:
+  TransactionState* const state_;
 };
 
 // A source, or a cursor on it.
@@ -76,8 +99,13 @@ struct Session::Object {
     const auto turn = source->lock();
     progress = &call_progress;
     rpc::Page page{.cursor = 1};
+    if (reads != nullptr) reads->record(UINT64_MAX);  // the guest has taken all rows so far
+    const Prefetching prefetching(*source, reads.get());
     for (; rows > 0 && cursor->valid() && page.rows.size() < kRowPageBytes; --rows) {
-      if (std::exchange(has_started, true)) cursor->next();
+      if (std::exchange(has_started, true)) {
+        cursor->next();
+        if (reads != nullptr) reads->end_step();
+      }
       if (!cursor->valid()) break;
       ++rows_read;
       append_prefixed(&page.rows, cursor->entry().key);
@@ -90,6 +118,7 @@ struct Session::Object {
 
   const std::shared_ptr<Source> source;
   const bool is_cursor;
+  std::shared_ptr<PrefetchedReads> reads;  // may be null
   std::unique_ptr<DocumentCursor> cursor;
   const Progress* progress = nullptr;  // of the call that moves the cursor
   Mutex mutex;
@@ -102,10 +131,9 @@ struct Session::Object {
   std::atomic<bool> is_saved{false};  // nothing more will be
 };
 
-uint64_t Session::add(std::shared_ptr<Object> object) {
+uint64_t Session::add(std::shared_ptr<Object> object, uint64_t number) {
   const Locked lock(mutex_);
-  objects_.emplace(++last_object_, std::move(object));
-  return last_object_;
+  return objects_.emplace(number != 0 ? number : ++last_object_, std::move(object)).first->first;
 }
 
 std::shared_ptr<Session::Object> Session::find(uint64_t object) const {
@@ -145,22 +173,23 @@ uint64_t Session::save_pages(const Rendezvous& place, uint64_t session, const Pr
   return bytes;
 }
 
-Result<Answer> Session::open(const Call& call) {
+Result<Answer> Session::open(const Call& call, uint64_t number) {
   auto source = std::make_shared<Source>();
   rpc::Opened opened;
   if (call.method == Method::kBegin) {
-    source->transaction = database_.begin_after(static_cast<int>(call.number), *call.transaction);
+    source->transaction = DatabaseInternals::begin(database_, *call.transaction,
+                                                   {static_cast<int>(call.number), call.reverse});
     source->may_write = !call.transaction->read_only;
-    opened.sequence = 1;  // tells the guest that kBegin has seen to the write turn
+    opened.sequence = kTakesQueues;
   } else {
     opened.sequence = source->snapshot.emplace(database_.snapshot()).sequence();
   }
-  opened.object = add(std::make_shared<Object>(std::move(source), false));
+  opened.object = add(std::make_shared<Object>(std::move(source), false), number);
   return Answer(opened);
 }
 
 Result<Answer> Session::scan(const std::shared_ptr<Source>& source, const Call& call,
-                             const Progress& progress) {
+                             uint64_t number, const Progress& progress) {
   auto object = std::make_shared<Object>(source, true);
   object->progress = &progress;
   // The cursor keeps its callback for later calls.
@@ -171,18 +200,32 @@ Result<Answer> Session::scan(const std::shared_ptr<Source>& source, const Call& 
   {
     const auto turn = source->lock();
     std::optional<Transaction>& transaction = source->transaction;
-    ASHLAR_TRY_ASSIGN(object->cursor, transaction ? open_cursor(*transaction, lasting)
-                                                  : open_cursor(database_, lasting));
+    if (transaction && number != 0) {
+      std::shared_ptr<PrefetchedReads>& reads = source->scans[number];
+      if (reads != nullptr) return rpc::mismatched_call();
+      object->reads = reads = std::make_shared<PrefetchedReads>();
+    }
+    const Prefetching prefetching(*source, object->reads.get());
+    rpc::Scan cursor =
+        transaction ? open_cursor(*transaction, lasting) : open_cursor(database_, lasting);
+    if (object->reads != nullptr) object->reads->end_step();
+    ASHLAR_TRY_ASSIGN(object->cursor, std::move(cursor));
   }
   rpc::Page page = object->read_page(call.number, progress);
   if (page.cursor != 0) page.cursor = add(std::move(object));
   return Answer(std::move(page));
 }
 
-Result<Answer> Session::run_on(Source& source, const Call& call) {
+Result<Answer> Session::run_on(Source& source, const Call& call, uint64_t scan) {
   const auto turn = source.lock();
   if (source.transaction) {
+    if (call.method == Method::kUsed) {
+      if (const auto used = source.scans.extract(scan); !used.empty())
+        used.mapped()->record(static_cast<uint64_t>(call.number));
+      return Answer();
+    }
     if (call.method != Method::kCommit) return execute(*source.transaction, call);
+    for (const auto& [number, reads] : source.scans) reads->record(UINT64_MAX);
     return answer_of(receipts_.commit(*source.transaction, call.receipt, {}));
   }
   if (call.method == Method::kBegin || call.method == Method::kSnapshot) return open(call);
@@ -215,11 +258,33 @@ Result<Answer> Session::run(const Request& request, const std::shared_ptr<Object
     query.snapshot = call.snapshot;
     query.progress = [&](uint64_t rows) { return progress(rows, 0); };
   }
-  return is_scan(call.method) ? scan(source, call, progress) : run_on(*source, call);
+  return is_scan(call.method) ? scan(source, call, request.scan, progress)
+                              : run_on(*source, call, request.scan);
+}
+
+// [QUEUE-1]
+bool Session::run_queued(std::string_view requests, const Progress& progress) {
+  for (ByteReader in(requests); in.left() > 0;) {
+    Request request;
+    if (!decode(in.prefixed(), &request).ok() || request.object == 0) return false;
+    if (request.call.method == Method::kBegin) {
+      if (!open(request.call, request.object).ok()) return false;
+      continue;
+    }
+    const std::shared_ptr<Object> object = find(request.object);
+    if (object == nullptr || !run(request, object, progress).ok()) return false;
+  }
+  return true;
 }
 
 Reply Session::serve(const Request& request, const Progress& progress) {
   const InnerCalls of_guest;
+  bool has_run = false;
+  best_effort([&] { has_run = run_queued(request.queued, progress); });
+  if (!has_run) {
+    release(request.object);
+    return {.kind = Reply::Kind::kRefusal};
+  }
   std::shared_ptr<Object> object;
   if (request.object != 0) {
     object = find(request.object);

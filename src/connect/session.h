@@ -34,14 +34,17 @@ class Session {
  private:
   struct Source;
   struct Object;
+  class Prefetching;
 
-  uint64_t add(std::shared_ptr<Object> object);
+  // `number` 0: the next one.
+  uint64_t add(std::shared_ptr<Object> object, uint64_t number = 0);
   std::shared_ptr<Object> find(uint64_t object) const;
   Result<Answer> run(const Request& request, const std::shared_ptr<Object>& object,
                      const Progress& progress);
-  Result<Answer> open(const Call& call);
-  Result<Answer> run_on(Source& source, const Call& call);
-  Result<Answer> scan(const std::shared_ptr<Source>& source, const Call& call,
+  bool run_queued(std::string_view requests, const Progress& progress);
+  Result<Answer> open(const Call& call, uint64_t number = 0);
+  Result<Answer> run_on(Source& source, const Call& call, uint64_t scan);
+  Result<Answer> scan(const std::shared_ptr<Source>& source, const Call& call, uint64_t number,
                       const Progress& progress);
 
   Database& database_;

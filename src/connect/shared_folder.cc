@@ -282,8 +282,9 @@ rpc::Scan SharedFolder::scan(const Call& call) {
   return on_route([&](Endpoint& route) { return route.scan(call); }, options_.database.read_only);
 }
 
-Result<Transaction> SharedFolder::begin(const TransactionOptions& options, int conflicts) {
-  return on_route([&](Endpoint& route) { return route.begin(options, conflicts); });
+Result<Transaction> SharedFolder::begin(const TransactionOptions& options,
+                                        const rpc::Attempt& attempt) {
+  return on_route([&](Endpoint& route) { return route.begin(options, attempt); });
 }
 
 Result<Snapshot> SharedFolder::snapshot() {

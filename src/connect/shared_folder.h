@@ -38,7 +38,8 @@ class SharedFolder final : public Endpoint {
   Status reach() override;
   Result<Answer> run(const Call& call) override;
   rpc::Scan scan(const Call& call) override;
-  Result<Transaction> begin(const TransactionOptions& options, int conflicts) override;
+  Result<Transaction> begin(const TransactionOptions& options,
+                            const rpc::Attempt& attempt) override;
   Result<Snapshot> snapshot() override;
   rpc::DirectGate::Use local() override { return gate_->enter(); }
   Status close() override;

@@ -59,6 +59,7 @@ class Decoder {
   explicit Decoder(std::string_view message) : in_(message) {}
 
   void operator()(auto&... values) { (take(values), ...); }
+  bool has_more() const { return in_.left() > 0; }
   Status finish() const {
     return is_sound() && in_.left() == 0 ? Status() : rpc::mismatched_call();
   }
@@ -118,18 +119,8 @@ class Decoder {
     update.upsert(next<bool>());
   }
   void take(Batch& batch) {
-    for (uint64_t left = in_.varint(); left > 0 && is_sound(); --left) {
-      const auto write = next<Batch::Write>();
-      if (write.operation == Batch::Operation::kDelete) {
-        batch.del(write.key);
-      } else if (write.operation == Batch::Operation::kDeleteRange) {
-        batch.del_range(write.key, write.value);
-      } else if (write.expires_at_ms) {
-        batch.set_until(write.key, write.value, *write.expires_at_ms);
-      } else {
-        batch.set(write.key, write.value, write.ttl);
-      }
-    }
+    for (uint64_t left = in_.varint(); left > 0 && is_sound(); --left)
+      add_to_batch(next<Batch::Write>(), &batch);
   }
   void take(rpc::Answer& answer) { take_alternative<0>(in_.varint(), answer); }
   template <std::size_t Index>
@@ -175,8 +166,22 @@ Status decode_whole(std::string_view message, auto* value) {
 }  // namespace
 }  // namespace wire
 
+void add_to_batch(const Batch::Write& write, Batch* batch) {
+  if (write.operation == Batch::Operation::kDelete) {
+    batch->del(write.key);
+  } else if (write.operation == Batch::Operation::kDeleteRange) {
+    batch->del_range(write.key, write.value);
+  } else if (write.expires_at_ms) {
+    batch->set_until(write.key, write.value, *write.expires_at_ms);
+  } else {
+    batch->set(write.key, write.value, write.ttl);
+  }
+}
+
 void encode(const Request& request, std::string* out) {
   wire::Encoder{out}(kWireVersion, request);
+  if (!request.queued.empty() || request.scan != 0)
+    wire::Encoder{out}(request.queued, request.scan);
 }
 
 void encode(const Reply& reply, std::string* out) {
@@ -195,6 +200,7 @@ Status decode(std::string_view message, Request* request) {
     return Status::unsupported("the folder's holder runs an incompatible release of Ashlar");
   }
   decoder(*request);
+  if (decoder.has_more()) decoder(request->queued, request->scan);
   request->arguments = decoder.release_pointees();
   return wire::has_arguments(request->call) ? decoder.finish() : rpc::mismatched_call();
 }

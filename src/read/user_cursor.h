@@ -51,6 +51,7 @@ struct CursorBounds {
   bool keys_only = false;
   bool heads = false;
   uint64_t expected = UINT64_MAX;
+  uint64_t scan = 0;  // if not 0, a ScanStop can later narrow what a transaction has read
 };
 
 // Ownership: holds its sources, and with them every memtable and file that it reads.

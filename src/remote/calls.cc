@@ -46,6 +46,8 @@ Result<Answer> run_write(Link& link, const Call& call) {
       return answer_of(compare_and_set(link, call));
     case Method::kUpdate:
       return answer_of(update_document(link, call));
+    case Method::kReplace:
+      return answer_of(replace_value(link, call.key, call.value));
     case Method::kPersist:
       return answer_of(persist_key(link, call));
     case Method::kExpire:
@@ -66,6 +68,8 @@ Result<Answer> run_control(Link& link, const Call& call) {
       return answer_of(link.savepoint(call.key));
     case Method::kRollbackTo:
       return answer_of(link.rollback_to(call.key));
+    case Method::kConfirm:
+      return answer_of(link.send_queue());
     case Method::kCreateIndex:
       return answer_of(create_index(link, call));
     case Method::kDropIndex:

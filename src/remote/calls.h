@@ -24,6 +24,7 @@ Result<CollectionValue> get_collection(Link& link, const Call& call);
 Result<rpc::TimeLeft> time_left(Link& link, const Call& call);
 Result<rpc::Deadline> expiry_time(Link& link, const Call& call);
 Status set_value(Link& link, const Call& call);
+Status replace_value(Link& link, std::string_view key, std::string_view value);
 Status delete_key(Link& link, const Call& call);
 Result<int64_t> increment(Link& link, const Call& call);
 Result<bool> compare_and_set(Link& link, const Call& call);

@@ -27,8 +27,8 @@ inline Status uncertain(std::string_view cause) {
 // Threads: any.
 class Endpoint : public rpc::Delegate {
  public:
-  // As Database::begin_after().
-  virtual Result<Transaction> begin(const TransactionOptions& options, int conflicts) = 0;
+  virtual Result<Transaction> begin(const TransactionOptions& options,
+                                    const rpc::Attempt& attempt) = 0;
   virtual Result<Snapshot> snapshot() = 0;
   // Establishes the first connection. Without this call, the first use does so.
   virtual Status reach() { return {}; }

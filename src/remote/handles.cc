@@ -9,6 +9,7 @@
 #include "base/best_effort.h"
 #include "base/key_prefix.h"
 #include "remote/open_query.h"
+#include "remote/write_queue.h"
 
 namespace ashlar::remote {
 namespace {
@@ -48,8 +49,9 @@ bool may_change(const Call& write, const UnreadRange& range) {
 class RemoteTransaction final : public rpc::TransactionDelegate,
                                 public std::enable_shared_from_this<RemoteTransaction> {
  public:
-  RemoteTransaction(Counterpart counterpart, const TransactionOptions& options)
+  RemoteTransaction(Counterpart counterpart, const TransactionOptions& options, bool may_queue)
       : counterpart_(std::move(counterpart)),
+        queue_(may_queue ? std::make_shared<WriteQueue>() : nullptr),
         is_read_only_(options.read_only),
         age_limit_(options.age_limit) {}
 
@@ -67,8 +69,10 @@ class RemoteTransaction final : public rpc::TransactionDelegate,
   Status check(const Call& call) const;
   void roll_back();
   void note_write(const Call& call);
+  rpc::Scan follow_writes(const Call& call);
 
   ProcessOwned<Counterpart> counterpart_;
+  const std::shared_ptr<WriteQueue> queue_;  // may be null
   const bool is_read_only_;
   const std::chrono::milliseconds age_limit_;
   const std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();
@@ -78,7 +82,7 @@ class RemoteTransaction final : public rpc::TransactionDelegate,
 };
 
 // Rows arrive in pages. To show the transaction's writes ahead of it, the cursor fetches the rest
-// of its range again after such a write.
+// of its range again after such a write. It starts small then, since another may follow.
 class RefreshingCursor final : public OwnedCursor {
  public:
   RefreshingCursor(std::unique_ptr<DocumentCursor> rows, const Call& call,
@@ -99,6 +103,7 @@ class RefreshingCursor final : public OwnedCursor {
       continue_with(transaction_->fetch({.method = Method::kRange,
                                          .key = unread_->from,
                                          .value = unread_->to,
+                                         .number = 1,
                                          .reverse = reverse_,
                                          .limit = rows_left_}));
     } else {
@@ -167,16 +172,22 @@ Result<Answer> RemoteTransaction::run(const Call& call) {
     roll_back();
     return Answer();
   }
+  if (call.method == Method::kConfirm && queue_ == nullptr) return Answer();
   if (Status refusal = check(call); !refusal.ok()) {
     if (call.method == Method::kCommit) roll_back();
     return refusal;
   }
   if (call.method == Method::kCommit) is_open_ = false;
   if (is_write(call.method) || call.method == Method::kRollbackTo) note_write(call);
-  return counterpart_->run(call);
+  return queue_ != nullptr ? queue_->run(**counterpart_, call) : counterpart_->run(call);
 }
 
 rpc::Scan RemoteTransaction::scan(const Call& call) {
+  ASHLAR_TRY_ASSIGN(auto rows, follow_writes(call));
+  return queue_ != nullptr ? queue_->watch(std::move(rows), call) : std::move(rows);
+}
+
+rpc::Scan RemoteTransaction::follow_writes(const Call& call) {
   ASHLAR_TRY_ASSIGN(auto rows, fetch(call));
   if (is_read_only_) return {std::make_unique<OwnedCursor>(std::move(rows))};
   if (call.query != nullptr) {
@@ -204,9 +215,10 @@ Counterpart failed_counterpart(Status failure) {
   return std::make_shared<FailedCounterpart>(std::move(failure));
 }
 
-Transaction make_transaction(Counterpart counterpart, const TransactionOptions& options) {
+Transaction make_transaction(Counterpart counterpart, const TransactionOptions& options,
+                             bool may_queue) {
   return rpc::delegating_transaction(
-      std::make_shared<RemoteTransaction>(std::move(counterpart), options));
+      std::make_shared<RemoteTransaction>(std::move(counterpart), options, may_queue));
 }
 
 Counterpart counterpart_of(const Transaction& transaction) {

@@ -14,8 +14,10 @@ using Counterpart = std::shared_ptr<rpc::Delegate>;
 // Answers every call with the failure.
 Counterpart failed_counterpart(Status failure);
 
-// The counterpart gets kCommit or kRollback once, and no call after that.
-Transaction make_transaction(Counterpart counterpart, const TransactionOptions& options);
+// The counterpart gets kCommit or kRollback once, and no call after that. Only with
+// `may_queue` does it get kReplace, and calls that are queued.
+Transaction make_transaction(Counterpart counterpart, const TransactionOptions& options,
+                             bool may_queue = false);
 // Null unless make_transaction() made the transaction.
 Counterpart counterpart_of(const Transaction& transaction);
 
@@ -27,7 +29,7 @@ StatusCode code_of_loss(const TransactionOptions& options);
 inline bool validates_reads(const TransactionOptions& options) {
   return !options.read_only && options.isolation == Isolation::kSerializable;
 }
-// The size of the next page in such a transaction, which therefore reads little ahead.
+// The size of the next page in such a transaction if the other side lacks [TXN-10].
 inline uint64_t cautious_page_rows(uint64_t rows_so_far) {
   return std::max<uint64_t>(1, rows_so_far / 8);
 }

@@ -18,6 +18,9 @@ namespace {
 
 using Value = std::optional<std::string>;
 
+// For a write that follows its own read.
+constexpr std::size_t kLargestQueuedValueBytes = std::size_t{1} << 20;
+
 Result<Reply> call_on_key(Link& link, Request request) {
   const std::string key = request.words[1];
   ASHLAR_TRY(check_key(key));
@@ -42,9 +45,29 @@ Status change_value(Link& link, std::string_view key, std::chrono::milliseconds 
   return link.transact([&]() -> Status {
     ASHLAR_TRY_ASSIGN(const Value value, read_value(link, key));
     ASHLAR_TRY_ASSIGN(std::string changed, change(value));
+    const Link::Queuing queuing(link, changed.size() <= kLargestQueuedValueBytes);
     if (!value) return set_value(link, {.key = key, .value = changed, .write = {.ttl = ttl}});
-    return link.call(key_write({"SET", std::string(key), std::move(changed), "KEEPTTL"})).status();
+    return replace_value(link, key, changed);
   });
+}
+
+Words swap_command(const Call& call) {
+  if (!call.desired && !call.expected) return {"GET", std::string(call.key)};
+  if (!call.desired) return {"DELIFEQ", std::string(call.key), std::string(*call.expected)};
+  Words words = set_command({Batch::Operation::kSet, call.key, *call.desired, call.write.ttl, {}});
+  words.emplace_back(call.expected ? "IFEQ" : "NX");
+  words.emplace_back(call.expected.value_or("GET"));
+  return words;
+}
+
+Words patch_command(const Call& call) {
+  Words words = {"ASH.PATCH", std::string(call.key), ""};
+  if (call.update->is_upsert()) words.emplace_back("UPSERT");
+  if (call.write.ttl.count() != 0)
+    words.insert(words.end(), {"PX", std::to_string(call.write.ttl.count())});
+  for (const auto& [kind, path, json] : call.update->changes())
+    words.insert(words.end(), {"CHANGE", std::to_string(static_cast<int>(kind)), path, json});
+  return words;
 }
 
 // Reads from one snapshot, except across the slots of a cluster. MGET would hide collections.
@@ -60,6 +83,21 @@ Result<std::vector<Reply>> read_together(Link& link, std::vector<Request> gets) 
   ASHLAR_TRY_ASSIGN(std::vector<Reply> replies, link.exchange(std::move(gets)));
   if (client::is_error(replies[0])) return link.status_of(replies[0]);
   return std::move(replies[0].items);
+}
+
+Result<std::vector<Reply>> request_values(Link& link, const Call& call) {
+  // In a transaction, a gateway would ask the shards for one key at a time.
+  if (link.is_gateway() && call.keys->size() > 1 && (call.number == 0 || link.in_transaction())) {
+    Words words = {"ASH.MGET"};
+    words.insert(words.end(), call.keys->begin(), call.keys->end());
+    if (auto reply = link.try_shortcut(key_read(std::move(words)))) {
+      ASHLAR_TRY(reply->status());
+      return std::move((*reply)->items);
+    }
+  }
+  std::vector<Request> gets;
+  for (const std::string_view key : *call.keys) gets.push_back(key_read({"GET", std::string(key)}));
+  return call.number != 0 ? link.exchange(std::move(gets)) : read_together(link, std::move(gets));
 }
 
 Words elements_command(CollectionValue::Type type, const std::string& key) {
@@ -106,14 +144,8 @@ Result<std::string> get_value(Link& link, const Call& call) {
 
 Result<rpc::Values> get_values(Link& link, const Call& call) {
   const std::vector<std::string_view>& keys = *call.keys;
-  std::vector<Request> gets;
-  for (const std::string_view key : keys) {
-    ASHLAR_TRY(check_key(key));
-    gets.push_back(key_read({"GET", std::string(key)}));
-  }
-  ASHLAR_TRY_ASSIGN(std::vector<Reply> replies, call.number != 0
-                                                    ? link.exchange(std::move(gets))
-                                                    : read_together(link, std::move(gets)));
+  for (const std::string_view key : keys) ASHLAR_TRY(check_key(key));
+  ASHLAR_TRY_ASSIGN(std::vector<Reply> replies, request_values(link, call));
   if (replies.size() != keys.size()) return unexpected_reply();
   rpc::Values values;
   for (Reply& reply : replies) {
@@ -159,6 +191,10 @@ Status set_value(Link& link, const Call& call) {
   return call_on_key(link, key_write(set_command(write))).status();
 }
 
+Status replace_value(Link& link, std::string_view key, std::string_view value) {
+  return link.call(key_write({"SET", std::string(key), std::string(value), "KEEPTTL"})).status();
+}
+
 Status delete_key(Link& link, const Call& call) {
   return call_on_key(link, key_write({"DEL", std::string(call.key)})).status();
 }
@@ -186,11 +222,21 @@ Result<int64_t> increment(Link& link, const Call& call) {
 
 Result<bool> compare_and_set(Link& link, const Call& call) {
   ASHLAR_TRY(check_ttl(call.write.ttl));
+  ASHLAR_TRY(check_key(call.key));
+  if (!link.in_transaction() && check_value(call.desired.value_or("")).ok()) {
+    if (const auto reply = link.try_shortcut(key_write(swap_command(call)))) {
+      ASHLAR_TRY(reply->status());
+      const bool is_null = (*reply)->kind == Reply::Kind::kNull;
+      if (!call.expected) return is_null;
+      return call.desired ? !is_null : (*reply)->number != 0;
+    }
+  }
   bool is_expected = false;
   ASHLAR_TRY(link.transact([&]() -> Status {
     ASHLAR_TRY_ASSIGN(const Value value, read_value(link, call.key));
     is_expected = value == call.expected;
     if (!is_expected) return {};
+    const Link::Queuing queuing(link, call.desired.value_or("").size() <= kLargestQueuedValueBytes);
     if (!call.desired) return delete_key(link, call);
     return set_value(link, {.key = call.key, .value = *call.desired, .write = call.write});
   }));
@@ -200,6 +246,11 @@ Result<bool> compare_and_set(Link& link, const Call& call) {
 Status update_document(Link& link, const Call& call) {
   ASHLAR_TRY(check_ttl(call.write.ttl));
   ASHLAR_TRY_ASSIGN(const JsonUpdate changes, parse_changes(*call.update));
+  ASHLAR_TRY(check_key(call.key));
+  if (!link.in_transaction() || link.rebases()) {
+    if (const auto reply = link.try_shortcut(key_write(patch_command(call))))
+      return !reply->ok() || (*reply)->number != 0 ? reply->status() : Status::no_such_key();
+  }
   return change_value(link, call.key, call.write.ttl,
                       [&](const Value& value) -> Result<std::string> {
                         if (!value && !call.update->is_upsert()) return Status::no_such_key();

@@ -5,12 +5,14 @@
 #include <utility>
 
 #include "api/back_off.h"
+#include "base/mutants.h"
 #include "base/try.h"
 #include "base/wait_limit.h"
 #include "client/address_book.h"
 #include "env/posix/posix_env.h"
 #include "remote/handles.h"
 #include "remote/server_errors.h"
+#include "remote/write_queue.h"
 
 namespace ashlar::remote {
 namespace {
@@ -232,6 +234,11 @@ Result<std::vector<Reply>> Link::exchange(std::vector<Request> requests, Scope s
   if (requests.empty()) return std::vector<Reply>();
   ASHLAR_TRY(without_effect(prepare(&requests)));
   const bool is_inside = transaction_ && scope == Scope::kTransaction;
+  if (is_inside && is_queuing_ && can_queue(requests)) {
+    transaction_->has_written = transaction_->has_written || has_write(requests);
+    std::ranges::move(requests, std::back_inserter(transaction_->queue));
+    return std::vector<Reply>(requests.size(), {Reply::Kind::kInteger, 1, {}, {}});
+  }
   auto replies = is_inside ? run_in(*transaction_, requests) : run_outside(requests);
   if (replies.status().is(StatusCode::kAborted) && !is_inside && has_write(requests)) {
     if (!settings_.is_for_cli) return uncertain(replies.status().message());
@@ -271,6 +278,19 @@ Result<Reply> Link::call(Request request, Scope scope) {
   return std::move(replies.front());
 }
 
+std::optional<Result<Reply>> Link::try_shortcut(Request request) {
+  std::string command = request.words.front();
+  if (refused_shortcuts_.contains(command)) return std::nullopt;
+  Result<Reply> reply = call(std::move(request));
+  using enum StatusCode;
+  const StatusCode code = reply.status().code();
+  if (code != kUnsupported && code != kInvalidArgument && code != kWrongType && code != kTooLarge &&
+      code != kReadOnly && code != kNoSpace)
+    return reply;
+  if (refuses_command(reply.status())) refused_shortcuts_.insert(std::move(command));
+  return std::nullopt;
+}
+
 Result<std::vector<Reply>> Link::run_queries(std::vector<Request> requests,
                                              const QueryProgress& progress) {
   const auto forget = [](Link* link) { link->progress_ = nullptr; };
@@ -307,12 +327,26 @@ Status Link::in_database(int database, const std::function<Status()>& use) {
   return status;
 }
 
-// A request's followers need no MULTI here. The reply is the first error, or else the last reply.
-Result<std::vector<Reply>> Link::send_pinned(std::span<const Request> requests) {
+// A node's port refuses the keys of other slots, which programs rely on.
+bool Link::can_queue(std::span<const Request> requests) const {
+  const OpenTransaction& open = *transaction_;
+  return open.may_queue && open.failure.ok() &&
+         std::ranges::all_of(requests, [&](const Request& request) {
+           return request.followers.empty() &&
+                  (!is_cluster() || (open.has_key && request.slot == open.slot));
+         });
+}
+
+// A request's followers need no MULTI here.
+void Link::post(std::span<const Request> requests) {
   for (const Request& request : requests) {
     pinned_->send(request.words);
     for (const Words& words : request.followers) pinned_->send(words);
   }
+}
+
+// A request's reply is the first error of its commands, or else the last reply.
+Result<std::vector<Reply>> Link::receive(std::span<const Request> requests) {
   std::vector<Reply> replies;
   for (const Request& request : requests) {
     Reply& reply = replies.emplace_back();
@@ -322,6 +356,55 @@ Result<std::vector<Reply>> Link::send_pinned(std::span<const Request> requests) 
     }
   }
   return replies;
+}
+
+Result<std::vector<Reply>> Link::send_pinned(std::span<const Request> requests) {
+  post(requests);
+  return receive(requests);
+}
+
+// The next attempt begins at once, and then waits for the server or reports its refusal.
+Status Link::check_late_begin(OpenTransaction& open, const Result<Reply>& reply) {
+  open.has_begun = true;
+  const Status status = reply.ok() ? status_of(*reply) : reply.status();
+  if (status.ok()) return {};
+  leave_gateway(reply.status(), {}, pinned_.get());
+  note_queue_failure();
+  const bool is_final = status.is(StatusCode::kAborted) || WaitLimit::left().count() <= 0;
+  return lose(open, is_final ? status.code() : StatusCode::kConflict, status.message());
+}
+
+// [QUEUE-1]
+Status Link::receive_queued(OpenTransaction& open) {
+  for (const Request& request : std::exchange(open.queue, {})) {
+    ASHLAR_TRY_ASSIGN(const Reply reply, pinned_->receive(request.is_slow));
+    if (!client::is_error(reply)) continue;
+    const Status status = status_of(reply);
+    if (client::error_kind(reply) == client::ErrorKind::kTransactionExpired)
+      return lose(open, status.code(), status.message());
+    if (!status.is(StatusCode::kConflict)) note_queue_failure();
+    return lose(open, StatusCode::kConflict, status.message());
+  }
+  return {};
+}
+
+// Only reads travel with ASH.BEGIN. If it failed, writes would commit one by one.
+Result<std::vector<Reply>> Link::send_after_queue(OpenTransaction& open,
+                                                  std::span<const Request> requests) {
+  if (!open.has_begun && open.queue.empty() && !has_write(requests)) {
+    pinned_->send(open.preamble.front());
+    post(requests);
+    may_leave_ = true;
+    const Result<Reply> begun = pinned_->receive(requests.front().is_slow);
+    may_leave_ = false;
+    ASHLAR_TRY(check_late_begin(open, begun));
+    return receive(requests);
+  }
+  if (!open.has_begun) ASHLAR_TRY(check_late_begin(open, send_begin(open.preamble.front())));
+  post(open.queue);
+  post(requests);
+  ASHLAR_TRY(receive_queued(open));
+  return receive(requests);
 }
 
 // Waits for a failover if need be.
@@ -346,7 +429,8 @@ Status Link::move_to_node_of(const Request& request, const OpenTransaction& open
 Result<std::vector<Reply>> Link::run_in(OpenTransaction& open, std::span<const Request> requests) {
   ASHLAR_TRY(open.failure);
   open.has_written = open.has_written || has_write(requests);
-  Result<std::vector<Reply>> replies = send_pinned(requests);
+  Result<std::vector<Reply>> replies = send_after_queue(open, requests);
+  ASHLAR_TRY(open.failure);
   for (int tried = 1; !open.has_key && tried < kMostNodesTried && is_cluster(); ++tried) {
     const bool is_elsewhere = replies.ok() ? client::is_worth_retrying(replies->front())
                                            : replies.status().is(StatusCode::kIoError);
@@ -362,8 +446,10 @@ Result<std::vector<Reply>> Link::run_in(OpenTransaction& open, std::span<const R
   if (replies.ok() && leave_gateway({}, *replies, pinned_.get()))
     return lose(open, StatusCode::kConflict, "the gateway is cut off");
   if (replies.ok()) {
+    if (open.has_key || requests.empty()) return replies;
     const std::string& command = requests.front().words.front();
-    open.has_key = open.has_key || (command != "ASH.SAVEPOINT" && command != "ASH.ROLLBACK");
+    open.has_key = command != "ASH.SAVEPOINT" && command != "ASH.ROLLBACK";
+    open.slot = requests.front().slot;
     return replies;
   }
   const bool is_lost = replies.status().is(StatusCode::kIoError);
@@ -385,6 +471,9 @@ Result<Reply> Link::try_begin(const Words& words) {
     if (!reply.status().is(StatusCode::kIoError) || !has_others) return reply;
   }
   pinned_.reset();
+  accepted_begin_.clear();
+  is_server_older_ = false;
+  refused_shortcuts_.clear();
   ASHLAR_TRY_ASSIGN(pinned_, router_->connect_for({.words = {"PING"}, .is_repeatable = true}));
   return pinned_->call(words);
 }
@@ -403,30 +492,45 @@ Result<Reply> Link::send_begin(const Words& words) {
   }
 }
 
-Status Link::begin(const TransactionOptions& options, Reads reads, uint64_t* sequence) {
+Words Link::begin_command(const TransactionOptions& options, Reads reads,
+                          bool wants_sequence) const {
   Words words = {"ASH.BEGIN"};
   if (options.isolation == Isolation::kSnapshot) words.emplace_back("SNAPSHOT");
   if (options.immediate_uniqueness) words.emplace_back("IMMEDIATE");
-  const std::size_t required = words.size();
   if (!turn_id_.empty()) words.insert(words.end(), {"TURN", turn_id_});
   if (options.read_only && (takes_snapshots() || is_gateway_)) words.emplace_back("READONLY");
-  if (sequence != nullptr) words.emplace_back("SEQUENCE");
-  const bool has_choice = is_gateway_ && reads != Reads::kWithFeed;
-  if (has_choice) words.emplace_back(reads == Reads::kDeferred ? "DEFERRED" : "NOFEED");
+  if (wants_sequence) words.emplace_back("SEQUENCE");
+  if (is_gateway_ && reads != Reads::kWithFeed)
+    words.emplace_back(reads == Reads::kDeferred ? "DEFERRED" : "NOFEED");
+  return words;
+}
+
+Status Link::begin(const TransactionOptions& options, Reads reads, uint64_t* sequence) {
+  return begin_now(begin_command(options, reads, sequence != nullptr), options, sequence);
+}
+
+Status Link::begin_now(Words words, const TransactionOptions& options, uint64_t* sequence) {
   Result<Reply> reply = send_begin(words);
-  // A gateway of release 0.3.0 has neither.
-  if (has_choice && reply.ok() && is_untagged(status_of(*reply))) {
+  const auto is_refused = [&] { return reply.ok() && is_untagged(status_of(*reply)); };
+  // A server of release 0.5.0 lacks the first of these, and a gateway of 0.3.0 the others too.
+  for (const std::string_view option : {"REBASE", "DEFERRED", "NOFEED"}) {
+    if (words.back() != option || !is_refused()) continue;
     words.pop_back();
     reply = send_begin(words);
+    is_server_older_ = is_server_older_ || !is_refused();
   }
-  // A server of release 0.2.0 also lacks the last three options.
-  if (reply.ok() && words.size() > required && is_untagged(status_of(*reply))) {
+  // A server of release 0.2.0 has only SNAPSHOT and IMMEDIATE.
+  const std::size_t required = 1U + (options.isolation == Isolation::kSnapshot ? 1U : 0U) +
+                               (options.immediate_uniqueness ? 1U : 0U);
+  if (words.size() > required && is_refused()) {
     words.resize(required);
     reply = send_begin(words);
+    is_server_older_ = is_server_older_ || !is_refused();
   }
   ASHLAR_TRY(without_effect(reply.status()));
   ASHLAR_TRY(status_of(*reply));
   if (sequence != nullptr) *sequence = static_cast<uint64_t>(reply->number);
+  if (words.back() == "REBASE" || is_server_older_) accepted_begin_ = words;
   transaction_ = {options, {std::move(words)}};
   return {};
 }
@@ -443,34 +547,64 @@ void Link::end_turn() {
   turn_id_.clear();
 }
 
-Status Link::begin_after(int conflicts, const TransactionOptions& options) {
-  if (const milliseconds turn = turn_after(conflicts); turn.count() > 0) {
+Status Link::begin_attempt(const rpc::Attempt& attempt, const TransactionOptions& options) {
+  const milliseconds turn = turn_after(attempt.conflicts);
+  if (turn.count() > 0) {
     turn_id_ = std::to_string(1 + real_env()->random() % INT64_MAX);
     has_turn_ = request_turn(turn);  // ASH.BEGIN names it in any case [TXN-7]
   }
   // The reads of a deferred transaction can conflict, so it might never get to its end.
-  Status status =
-      begin(options, conflicts == 0 || conflicts == 1 ? Reads::kDeferred : Reads::kAtCut);
-  if (!status.ok()) end_turn();
-  return status;
+  const bool is_deferred = attempt.conflicts == 0 || attempt.conflicts == 1;
+  Words words = begin_command(options, is_deferred ? Reads::kDeferred : Reads::kAtCut, false);
+  // On a node's port, the transaction may move to a node of an older release.
+  if (attempt.rebases && !is_server_older_ && !is_cluster()) words.emplace_back("REBASE");
+  const bool may_wait = attempt.may_queue && turn.count() == 0 && !is_cluster() &&
+                        !accepted_begin_.empty() && pinned_ != nullptr && pinned_->is_usable() &&
+                        !pinned_->is_outdated() && (!is_server_older_ || words == accepted_begin_);
+  if (may_wait) {
+    transaction_ = {.options = options, .preamble = {std::move(words)}, .has_begun = false};
+  } else if (Status status = begin_now(std::move(words), options, nullptr); !status.ok()) {
+    end_turn();
+    return status;
+  }
+  transaction_->may_queue = attempt.may_queue;
+  transaction_->rebases = transaction_->preamble.front().back() == "REBASE";
+  return {};
 }
 
-Status Link::commit() {
-  Status status = send_commit();
+Status Link::send_queue() {
+  if (!transaction_) return no_open_transaction();
+  return transaction_->queue.empty() ? transaction_->failure : run_in(*transaction_, {}).status();
+}
+
+Status Link::commit(Words clauses) {
+  Status status = send_commit(std::move(clauses));
   end_turn();
   return status;
 }
 
-Status Link::send_commit() {
+Status Link::send_commit(Words clauses) {
   if (!transaction_) return no_open_transaction();
-  const OpenTransaction ended = *std::move(transaction_);
-  transaction_.reset();
+  OpenTransaction& open = *transaction_;
+  if (!open.has_begun && !open.queue.empty())
+    (void)check_late_begin(open, send_begin(open.preamble.front()));
+  // A server that lacks REBASE lacks IFOK too.
+  if (!open.rebases) (void)send_queue();
+  OpenTransaction ended = *std::exchange(transaction_, std::nullopt);
   ASHLAR_TRY(ended.failure);
+  if (!ended.has_begun) return {};
   if (!pinned_->is_usable()) {
     return {code_of_lost(ended),
             "the server has closed the connection; none of the transaction is written"};
   }
-  const Result<Reply> reply = pinned_->call({"ASH.COMMIT"});
+  clauses.insert(clauses.begin(), "ASH.COMMIT");
+  if (!ended.queue.empty() && !ASHLAR_MUTANT("commit-after-failed-write"))
+    clauses.insert(clauses.end(), {"IFOK", std::to_string(ended.queue.size())});
+  post(ended.queue);
+  pinned_->send(clauses);
+  const Status received = receive_queued(ended);
+  ASHLAR_TRY(ended.failure);
+  const Result<Reply> reply = received.ok() ? pinned_->receive() : received;
   if (reply.ok() && !client::is_error(*reply)) return {};
   // A refused ASH.COMMIT may leave the transaction open.
   std::unique_ptr<client::Connection> used;
@@ -487,9 +621,10 @@ Status Link::send_commit() {
 }
 
 Status Link::rollback() {
-  if (!std::exchange(transaction_, std::nullopt)) return no_open_transaction();
+  const std::optional<OpenTransaction> ended = std::exchange(transaction_, std::nullopt);
+  if (!ended) return no_open_transaction();
   end_turn();
-  if (pinned_ == nullptr) return {};
+  if (pinned_ == nullptr || !ended->has_begun) return {};
   const Result<Reply> reply = pinned_->call({"ASH.ROLLBACK"});
   if (!reply.ok() || client::is_error(*reply)) pinned_.reset();  // which rolls back too
   return {};
@@ -499,7 +634,7 @@ Status Link::control(Words words) {
   if (!transaction_) return no_open_transaction();
   OpenTransaction& open = *transaction_;
   ASHLAR_TRY(call({.words = words, .is_repeatable = true}).status());
-  if (!open.has_key) open.preamble.push_back(std::move(words));
+  if (!open.has_key && is_cluster()) open.preamble.push_back(std::move(words));
   return {};
 }
 
@@ -514,7 +649,7 @@ Status Link::rollback_to(std::string_view name) {
 Status Link::transact(const std::function<Status()>& body) {
   if (transaction_) return body();
   for (int conflicts = 0;; ++conflicts) {
-    ASHLAR_TRY(begin_after(conflicts, {}));
+    ASHLAR_TRY(begin_attempt({conflicts}, {}));
     Status status = body();
     if (status.ok()) {
       status = commit();

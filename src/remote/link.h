@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -12,6 +13,7 @@
 #include "ashlar/transaction.h"
 #include "client/router.h"
 #include "remote/settings.h"
+#include "txn/delegate.h"
 
 namespace ashlar::remote {
 
@@ -38,6 +40,19 @@ class Link {
   enum class Scope : unsigned char { kTransaction, kOutside };
   // What a gateway has to provide: ASH.BEGIN without an option, with NOFEED, or with DEFERRED.
   enum class Reads : unsigned char { kWithFeed, kAtCut, kDeferred };
+
+  // While it exists, requests may be queued in a transaction that allows it [QUEUE-1]. Their reply
+  // is then the integer 1.
+  class Queuing {
+   public:
+    Queuing(Link& link, bool is_wanted) : link_(link) { link_.is_queuing_ = is_wanted; }
+    ~Queuing() { link_.is_queuing_ = false; }
+    Queuing(const Queuing&) = delete;
+    Queuing& operator=(const Queuing&) = delete;
+
+   private:
+    Link& link_;
+  };
 
   // kUnsupported if the server is not ashlar-server.
   static Result<std::unique_ptr<Link>> open(Settings settings);
@@ -72,14 +87,23 @@ class Link {
   bool has_row_tokens() const { return has_row_tokens_; }
   void forgo_row_tokens() { has_row_tokens_ = false; }
 
+  // Whether the server has refused a clause of release 0.6.0.
+  bool is_server_older() const { return is_server_older_; }
+  // As call(), for a command that spares round trips. Nothing if the server has refused it, as an
+  // older release or the user's rules do. The commands that it stands for then give the outcome.
+  std::optional<Result<Reply>> try_shortcut(Request request);
+
   // Runs `use` with all requests going to another database.
   Status in_database(int database, const std::function<Status()>& use);
 
   // As in Database. In a cluster a transaction lives on the node of its first key.
   // *sequence gets that of its snapshot, or 0 from a server of release 0.2.0.
   Status begin(const TransactionOptions& options, Reads reads, uint64_t* sequence = nullptr);
-  Status begin_after(int conflicts, const TransactionOptions& options);
-  Status commit();
+  // If the attempt may queue, ASH.BEGIN can wait for the first request too.
+  Status begin_attempt(const rpc::Attempt& attempt, const TransactionOptions& options);
+  bool rebases() const { return transaction_ && transaction_->rebases; }
+  Status send_queue();
+  Status commit(Words clauses = {});
   Status rollback();
   Status savepoint(std::string_view name);
   Status rollback_to(std::string_view name);
@@ -91,7 +115,12 @@ class Link {
     TransactionOptions options;
     // What it has sent before its first key, to be sent again to that key's node.
     std::vector<Words> preamble{};
+    std::vector<Request> queue{};
+    bool may_queue = false;
+    bool rebases = false;
+    bool has_begun = true;  // or the server has yet to get the preamble
     bool has_key = false;
+    int slot = -1;  // of its first key
     bool has_written = false;
     Status failure{};  // of its connection, which has taken the transaction with it
   };
@@ -108,14 +137,23 @@ class Link {
   Result<std::vector<Reply>> run_outside(std::span<const Request> requests);
   Result<Reply> try_begin(const Words& words);
   Result<Reply> send_begin(const Words& words);
+  Words begin_command(const TransactionOptions& options, Reads reads, bool wants_sequence) const;
+  Status begin_now(Words words, const TransactionOptions& options, uint64_t* sequence);
   Status lose(OpenTransaction& open, StatusCode code, std::string_view cause);
   StatusCode code_of_lost(const OpenTransaction& open) const;
   Status prepare(std::vector<Request>* requests);
   Result<std::vector<Reply>> run_in(OpenTransaction& open, std::span<const Request> requests);
+  bool can_queue(std::span<const Request> requests) const;
+  void post(std::span<const Request> requests);
+  Result<std::vector<Reply>> receive(std::span<const Request> requests);
   Result<std::vector<Reply>> send_pinned(std::span<const Request> requests);
+  Status check_late_begin(OpenTransaction& open, const Result<Reply>& reply);
+  Status receive_queued(OpenTransaction& open);
+  Result<std::vector<Reply>> send_after_queue(OpenTransaction& open,
+                                              std::span<const Request> requests);
   Status find_leader_for(const Request& request);
   Status move_to_node_of(const Request& request, const OpenTransaction& open);
-  Status send_commit();
+  Status send_commit(Words clauses);
   bool request_turn(std::chrono::milliseconds time);
   void end_turn();
   Status control(Words words);
@@ -126,6 +164,7 @@ class Link {
   client::ConnectionOptions options_;
   std::unique_ptr<client::Router> router_;
   std::unique_ptr<client::Connection> pinned_;  // of the open or the last transaction
+  Words accepted_begin_;                        // the last ASH.BEGIN of that connection
   std::optional<OpenTransaction> transaction_;
   std::string turn_id_;  // of the write turn that it has asked for, or empty
   bool has_turn_ = false;
@@ -134,6 +173,9 @@ class Link {
   bool may_leave_ = false;  // see client::ConnectionOptions
   bool may_use_multi_ = false;
   bool has_row_tokens_ = true;
+  bool is_server_older_ = false;
+  std::set<std::string> refused_shortcuts_;
+  bool is_queuing_ = false;
   const QueryProgress* progress_ = nullptr;  // during query()
 };
 

@@ -65,7 +65,8 @@ void OpenQuery::note_written(std::string_view key) {
 }
 
 rpc::Scan OpenQuery::find(std::string_view prefix, const QueryOptions& options) const {
-  return fetch_({.method = Method::kFind, .key = prefix, .value = filter_, .query = &options});
+  return fetch_(
+      {.method = Method::kFind, .key = prefix, .value = filter_, .number = 1, .query = &options});
 }
 
 // Rows that were left out do not count towards the limit, so the query may have to go on.

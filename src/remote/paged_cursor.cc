@@ -14,6 +14,9 @@ namespace {
 constexpr uint64_t kServerPageRows = 1000;  // without LIMIT
 // A sort with at most this limit is one page, so that the server need not sort the other rows.
 constexpr uint64_t kSortedPageRows = 10'000;
+// A cautious range's pages grow from this size, each by this factor.
+constexpr uint64_t kFirstRangeRows = 128;
+constexpr uint64_t kRangeGrowth = 8;
 constexpr uint64_t kPageMemoryBytes = uint64_t{8} << 20;
 constexpr uint64_t kLargestCount = INT64_MAX;
 
@@ -26,6 +29,8 @@ PagedCursor::PagedCursor(PageFetcher fetcher, PagedQuery query)
       rows_left_(std::min(query_.limit, kLargestCount) + rows_to_drop_),
       next_token_(query_.after),
       page_{.end_token = query_.after} {
+  if (query_.paging.is_cautious && query_.limit > 1 && !query_.paging.used->is_server_older)
+    scan_ = ++query_.paging.used->last_scan;
   next();
 }
 
@@ -36,6 +41,7 @@ void PagedCursor::next() {
     entry_ = {};
     if (query_.rows != PagedQuery::Rows::kValues) entry_.key = page_.elements[at_++];
     if (query_.rows != PagedQuery::Rows::kKeys) entry_.value = page_.elements[at_++];
+    if (scan_ != 0) query_.paging.used->stops[scan_] = {std::string(entry_.key), query_.is_reverse};
     has_shown_row_ = rows_to_drop_ == 0;
     if (has_shown_row_) return;
   }
@@ -45,7 +51,11 @@ bool PagedCursor::turn_page() {
   while (fetched_.empty() && can_fetch()) failure_ = fetch();
   if (fetched_.empty()) {
     if (query_.limit >= kLargestCount && std::exchange(is_listed_, false))
-      query_.paging.stopped->extract(command());
+      query_.paging.used->unfinished.extract(command());
+    if (scan_ != 0 && has_shown_row_ && failure_.ok()) {
+      ScanStops& stops = query_.paging.used->stops;
+      query_.limit >= kLargestCount ? void(stops.erase(scan_)) : stops[scan_].last_key.clear();
+    }
     status_ = failure_;
     return false;
   }
@@ -68,6 +78,7 @@ bool PagedCursor::secure_rest() {
 Words PagedCursor::command() const {
   Words words = query_.words;
   if (query_.paging.asks_last_token) words.emplace_back("LASTTOKEN");
+  if (scan_ != 0) words.insert(words.end(), {"SCAN", std::to_string(scan_)});
   return words;
 }
 
@@ -104,16 +115,28 @@ Result<Reply> PagedCursor::request_huge_entry() const {
   return page;
 }
 
+uint64_t PagedCursor::rows_to_request() const {
+  const uint64_t fitting = std::min(rows_left_, page_rows_ != 0 ? page_rows_ : UINT64_MAX);
+  if (scan_ != 0) {
+    const uint64_t first = query_.first_rows != 0 ? query_.first_rows : kFirstRangeRows;
+    return std::min(fitting, std::max(first, kRangeGrowth * rows_fetched_));
+  }
+  if (query_.paging.is_cautious) return std::min(fitting, cautious_page_rows(rows_fetched_));
+  const bool is_free =
+      page_rows_ == 0 && rows_left_ > (query_.is_sorted ? kSortedPageRows : kServerPageRows);
+  return is_free ? 0 : fitting;
+}
+
 Status PagedCursor::fetch() {
   if (rows_fetched_ > 0 && query_.progress && !query_.progress(rows_fetched_))
     return Status::aborted("the query was ended by its caller");
-  const bool is_free =
-      page_rows_ == 0 && rows_left_ > (query_.is_sorted ? kSortedPageRows : kServerPageRows);
-  uint64_t rows = is_free ? 0 : std::min(rows_left_, page_rows_ != 0 ? page_rows_ : UINT64_MAX);
-  if (query_.paging.is_cautious) {
-    rows = std::clamp<uint64_t>(rows, 1, cautious_page_rows(rows_fetched_));
-  }
+  uint64_t rows = rows_to_request();
   Result<Reply> reply = request_page(next_token_, rows);
+  if (scan_ != 0 && reply.status().message().find("'SCAN'") != std::string_view::npos) {
+    query_.paging.used->is_server_older = true;
+    scan_ = 0;
+    return fetch();
+  }
   // A server of release 0.2.0 lacks that clause.
   if (is_untagged(reply.status()) && std::exchange(query_.paging.asks_last_token, false)) {
     reply = request_page(next_token_, rows);
@@ -129,9 +152,9 @@ Status PagedCursor::fetch() {
   ASHLAR_TRY(reply.status());
   is_last_page_ = reply->items[0].text.empty();
   const bool has_rows = rows_fetched_ > 0 || !reply->items[1].items.empty();
-  is_listed_ = query_.paging.stopped != nullptr && is_last_page_ && has_rows &&
+  is_listed_ = query_.paging.used != nullptr && scan_ == 0 && is_last_page_ && has_rows &&
                (rows == 0 || !next_token_.empty());
-  if (is_listed_) query_.paging.stopped->insert(command());
+  if (is_listed_) query_.paging.used->unfinished.insert(command());
   if (reply->items[1].items.empty()) {
     if (!is_last_page_) next_token_ = std::move(reply->items[0].text);
     return {};

@@ -11,6 +11,7 @@
 #include "ashlar/query.h"
 #include "remote/link.h"
 #include "remote/page_queue.h"
+#include "txn/scan_stop.h"
 
 namespace ashlar::remote {
 
@@ -22,16 +23,26 @@ inline PageFetcher fetcher_of(Link& link) {
   return std::bind_front(&Link::query, &link);
 }
 
+// What the commit of a serializable transaction reports about its scans.
+struct UsedRows {
+  // [TXN-10] Of the ranges that have a limit, or whose reader has not reached the end. The keys are
+  // users' keys.
+  ScanStops stops;
+  uint64_t last_scan = 0;
+  bool is_server_older = false;  // it takes no SCAN clause
+  // [TXN-6] The commands of other scans that the server takes for whole ones, although they have a
+  // limit or unread rows.
+  std::multiset<Words> unfinished;
+};
+
 struct Paging {
   // For ASH.FIND. It spares resume_token() a second run of the query.
   bool asks_last_token = false;
-  // For ranges; see cautious_page_rows(). A query would run again for each of those pages.
+  // For ranges: unused rows must not count as read. A query would run again for each small page.
   bool is_cautious = false;
   // On a gateway, a transaction that has written cannot resume in the order of an index.
   bool loses_indexes = false;
-  // [TXN-6] If set, a cursor lists its command here while the server takes it for a whole scan,
-  // although it has a limit or unread rows.
-  std::shared_ptr<std::multiset<Words>> stopped{};
+  std::shared_ptr<UsedRows> used{};  // null unless the transaction validates its reads
 };
 
 struct PagedQuery {
@@ -46,6 +57,8 @@ struct PagedQuery {
   QueryProgress progress{};
   Paging paging{};
   bool is_sorted = false;
+  bool is_reverse = false;
+  uint64_t first_rows = 0;  // of a cautious range's first page; 0: as usual
 };
 
 // The first page is small, so that output starts at once. Later ones take a few MiB, because the
@@ -73,6 +86,7 @@ class PagedCursor final : public DocumentCursor {
   Result<Reply> request_page(const std::string& after, uint64_t rows) const;
   Result<Reply> request_huge_entry() const;
   bool can_fetch() const { return !is_last_page_ && rows_left_ > 0 && failure_.ok(); }
+  uint64_t rows_to_request() const;
   Status fetch();
   bool turn_page();
 
@@ -80,12 +94,13 @@ class PagedCursor final : public DocumentCursor {
   PagedQuery query_;
   uint64_t rows_to_drop_ = 0;  // the server ignores SKIP after a token
   uint64_t rows_left_;         // to fetch
+  uint64_t scan_ = 0;          // its number in UsedRows::stops, if it has one
   uint64_t rows_fetched_ = 0;
   uint64_t page_rows_ = 0;  // of the next page
   std::string next_token_;
   bool is_last_page_ = false;
   bool has_shown_row_ = false;
-  bool is_listed_ = false;  // in Paging::stopped
+  bool is_listed_ = false;  // in UsedRows::unfinished
   Status failure_;          // becomes the status after the fetched rows
   PageQueue fetched_;
   FetchedPage page_;

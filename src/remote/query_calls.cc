@@ -123,7 +123,7 @@ rpc::Scan scan_results(PageFetcher fetcher, Call call, const Paging& paging) {
   if (has_window(options) || (groups && call.grouping->values.empty())) {
     call.method = Method::kFind;
     ASHLAR_TRY_ASSIGN(auto documents,
-                      scan_documents(std::move(fetcher), call, {.stopped = paging.stopped}));
+                      scan_documents(std::move(fetcher), call, {.used = paging.used}));
     return query_copy_of(DocumentRange(std::move(documents)), [&](const Database& copy) {
       return groups ? copy.group({}, *call.grouping) : copy.distinct({}, call.operand);
     });
@@ -246,7 +246,9 @@ rpc::Scan scan_with(PageFetcher fetcher, const Call& call, const Paging& paging)
   PagedQuery query = call.method == Method::kKeys
                          ? range_query(call, end_of_prefix(call.key), Rows::kKeys)
                          : range_query(call, call.value, Rows::kEntries);
-  query.paging = {.is_cautious = paging.is_cautious, .stopped = paging.stopped};
+  query.paging = {.is_cautious = paging.is_cautious, .used = paging.used};
+  query.is_reverse = call.reverse;
+  query.first_rows = static_cast<uint64_t>(call.number);
   return pages_of(std::move(fetcher), std::move(query));
 }
 

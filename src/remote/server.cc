@@ -8,6 +8,7 @@
 #include "client/address_book.h"
 #include "remote/calls.h"
 #include "remote/handles.h"
+#include "remote/write_queue.h"
 
 namespace ashlar::remote {
 namespace {
@@ -25,6 +26,16 @@ Status make_durable(Link& link, std::optional<Durability> durability) {
 
 TransactionOptions snapshot_options() {
   return {.isolation = Isolation::kSnapshot, .read_only = true};
+}
+
+// [TXN-10]
+Words stop_clauses(const ScanStops& stops) {
+  Words words;
+  for (const auto& [scan, stop] : stops) {
+    words.insert(words.end(),
+                 {stop.is_reverse ? "STOPREV" : "STOP", std::to_string(scan), stop.last_key});
+  }
+  return words;
 }
 
 // [TXN-6] A server of release 0.4.0 refuses the clause, and a lost connection fails the commit.
@@ -46,8 +57,10 @@ class ServerTransaction final : public rpc::Delegate,
                              const TransactionOptions& options = snapshot_options())
       : durability_(options.durability),
         paging_{link->takes_snapshots(), validates_reads(options), link->is_gateway(),
-                validates_reads(options) ? std::make_shared<std::multiset<Words>>() : nullptr},
-        link_(std::move(link)) {}
+                validates_reads(options) ? std::make_shared<UsedRows>() : nullptr},
+        link_(std::move(link)) {
+    if (paging_.used != nullptr) paging_.used->is_server_older = link_->is_server_older();
+  }
   ~ServerTransaction() override {
     // Dropping the connection rolls back too, so a silent server is not worth a long wait.
     const CallScope scope(
@@ -59,12 +72,14 @@ class ServerTransaction final : public rpc::Delegate,
   Result<Answer> run(const Call& call) override {
     const Locked lock(mutex_);
     const WaitLimit limit(link_->call_timeout(), std::chrono::steady_clock::now());
-    if (call.method != Method::kCommit && call.method != Method::kRollback)
+    if (call.method != Method::kCommit && call.method != Method::kRollback) {
+      const Link::Queuing queuing(*link_, call.is_queued);
       return run_on(*link_, call);
+    }
     const std::shared_ptr<Link> link = std::move(link_);
     if (call.method == Method::kRollback) return answer_of(link->rollback());
-    if (paging_.stopped != nullptr) report_stopped_scans(*link, *paging_.stopped);
-    ASHLAR_TRY(link->commit());
+    if (paging_.used != nullptr) report_stopped_scans(*link, paging_.used->unfinished);
+    ASHLAR_TRY(link->commit(paging_.used != nullptr ? stop_clauses(paging_.used->stops) : Words()));
     return answer_of(make_durable(*link, durability_));
   }
 
@@ -189,10 +204,12 @@ rpc::Scan Server::scan_on(std::shared_ptr<Link> link, const Call& call) {
   return scan_with(fetch, call, {});
 }
 
-Result<Transaction> Server::begin(const TransactionOptions& options, int conflicts) {
+Result<Transaction> Server::begin(const TransactionOptions& options, const rpc::Attempt& given) {
+  const rpc::Attempt attempt = settings_.is_for_cli ? rpc::Attempt{given.conflicts} : given;
   return with_link([&](std::shared_ptr<Link> link) -> Result<Transaction> {
-    ASHLAR_TRY(link->begin_after(conflicts, options));
-    return make_transaction(std::make_shared<ServerTransaction>(std::move(link), options), options);
+    ASHLAR_TRY(link->begin_attempt(attempt, options));
+    return make_transaction(std::make_shared<ServerTransaction>(std::move(link), options), options,
+                            attempt.may_queue);
   });
 }
 

@@ -22,7 +22,8 @@ class Server final : public Endpoint, public std::enable_shared_from_this<Server
   Status reach() override;
   Result<Answer> run(const Call& call) override;
   rpc::Scan scan(const Call& call) override;
-  Result<Transaction> begin(const TransactionOptions& options, int conflicts) override;
+  Result<Transaction> begin(const TransactionOptions& options,
+                            const rpc::Attempt& attempt) override;
   Result<Snapshot> snapshot() override;
 
   // The link returns to the pool with its last owner.

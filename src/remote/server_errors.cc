@@ -61,6 +61,11 @@ bool is_untagged(const Status& failure) {
   return failure.subcode() == StatusSubcode::kUntaggedError;
 }
 
+bool refuses_command(const Status& failure) {
+  return failure.message().find("or is too old: ") != std::string_view::npos ||
+         failure.message().find("no permissions to run") != std::string_view::npos;
+}
+
 bool may_be_too_large(const Status& failure) {
   return failure.is(StatusCode::kTooLarge) || is_untagged(failure);
 }

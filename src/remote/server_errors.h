@@ -19,6 +19,8 @@ bool may_be_too_large(const Status& failure);
 Status untagged_as(StatusCode code, const Status& status);
 
 // For a reply that has not the form which its command promises.
+// Whether the server lacks the command, or the user may not run it with any arguments.
+bool refuses_command(const Status& failure);
 Status unexpected_reply();
 
 }  // namespace ashlar::remote

@@ -18,7 +18,7 @@ enum class Method : unsigned char {
   kCountRange,     // from `key` to `value` -> uint64_t
   kCountWhere,     // the prefix in `key`, the filter in `value`, query -> uint64_t
   kExplain,        // as kCountWhere -> Explanation
-  // Scans. A holder answers with a Page of up to `number` rows.
+  // Scans. If `number` is not 0, the first page has at most so many rows.
   kRange,     // from `key` to `value`, reverse, limit
   kKeys,      // the prefix in `key`, reverse, limit
   kFind,      // as kCountWhere
@@ -59,7 +59,7 @@ enum class Method : unsigned char {
   kFindReceipt,  // receipt -> the answer of that write
   // Only between a guest and its holder.
   kPing,
-  kBegin,     // transaction, the conflicts so far in `number` -> Opened
+  kBegin,  // transaction, Attempt::conflicts in `number`, Attempt::rebases in `reverse` -> Opened
   kSnapshot,  // -> Opened
   kNextPage,  // the number of rows in `number` -> Page
   kRelease,
@@ -67,6 +67,10 @@ enum class Method : unsigned char {
   kApproximateSize,  // from `key` to `value` -> uint64_t
   // A write.
   kUpdateOne,  // as kUpdateWhere, with a limit of 1 -> Updated, as updated_one() makes it
+  // Only on a transaction, and since 0.6.0.
+  kReplace,  // key, value: a write that keeps the expiry time of a key that exists
+  kConfirm,  // it does nothing, so only queued calls can fail
+  kUsed,     // between a guest and its holder: the steps of a scan that were taken in `number`
   kCount,
 };
 
@@ -151,6 +155,9 @@ inline constexpr auto kCallTable = std::to_array<CallRow>({
     {48, Method::kRelease, kOtherCall},
     {49, Method::kApproximateSize, kOtherCall},
     {50, Method::kUpdateOne, with_query(kWriteCall)},
+    {51, Method::kReplace, kWriteCall},
+    {52, Method::kConfirm, kOtherCall},
+    {53, Method::kUsed, kOtherCall},
 });
 
 static_assert(kCallTable.size() == static_cast<std::size_t>(Method::kCount),

@@ -1,6 +1,7 @@
 #include "txn/delegate.h"
 
 #include "base/coding.h"
+#include "base/key_space.h"
 #include "txn/transaction_state.h"
 
 namespace ashlar::rpc {
@@ -60,6 +61,20 @@ Updated updated_one(const Document& document) {
   append_prefixed(&updated.upserted_key, document.key);
   updated.upserted_key += document.value;
   return updated;
+}
+
+Status change_key(TransactionState& state, std::string_view user_key,
+                  const std::function<Status(Transaction&)>& change) {
+  // A Transaction's destructor would roll the state back. This one owns nothing, and needs none.
+  union Borrowed {
+    ~Borrowed() {}
+    Transaction transaction;
+  };
+  const auto run = [&change](TransactionState& on) {
+    Borrowed borrowed{Transaction({std::shared_ptr<void>(), &on})};
+    return change(borrowed.transaction);
+  };
+  return state.change_key(StoredKey(user_key), [&] { return run(state); }, run);
 }
 
 int64_t milliseconds_of(std::chrono::system_clock::time_point time) {

@@ -45,6 +45,14 @@ struct Call {
   const Snapshot* snapshot = nullptr;  // equals that of `query`
   WriteOptions write{};
   Receipt receipt{};
+  bool is_queued = false;  // see remote/write_queue.h
+};
+
+// What a transaction is to the loop that retries it. The default stands for one begun by hand.
+struct Attempt {
+  int conflicts = -1;      // as for Database::begin_after()
+  bool rebases = false;    // [TXN-9]
+  bool may_queue = false;  // another attempt can follow; see remote/write_queue.h
 };
 
 using Values = std::vector<std::optional<std::string>>;
@@ -140,6 +148,10 @@ Transaction delegating_transaction(std::shared_ptr<TransactionDelegate> delegate
 // Null for the state of any other transaction.
 [[gnu::cold]] TransactionDelegate* delegate_of(const std::shared_ptr<TransactionState>& state);
 TransactionUsage& usage_of(const std::shared_ptr<TransactionState>& state);
+
+// As TransactionState::change_key(), for calls of a Transaction. `change` must outlive the commit.
+Status change_key(TransactionState& state, std::string_view user_key,
+                  const std::function<Status(Transaction&)>& change);
 
 int64_t milliseconds_of(std::chrono::system_clock::time_point time);
 

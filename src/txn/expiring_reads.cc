@@ -1,6 +1,6 @@
 #include "txn/expiring_reads.h"
 
-#include "txn/read_set.h"
+#include "txn/prefetched_reads.h"
 
 namespace ashlar {
 namespace {
@@ -16,6 +16,8 @@ Status ExpiringReads::check_named(uint64_t now_ms) const {
 
 void ExpiringReads::note_row(uint64_t scan, std::string_view key) {
   if (!wants_rows() || bytes_ >= kMaximumRowBytes) return;
+  if (prefetch_ != nullptr && prefetch_->withholds())
+    return prefetch_->withhold([this, scan, copy = std::string(key)] { note_row(scan, copy); });
   Scan& rows = scans_[scan];
   rows.keys.emplace_back(key);
   rows.bytes += sizeof(std::string) + key.size();
@@ -24,6 +26,8 @@ void ExpiringReads::note_row(uint64_t scan, std::string_view key) {
 }
 
 void ExpiringReads::set_whole(uint64_t scan, bool is_whole) {
+  if (prefetch_ != nullptr && prefetch_->withholds())
+    return prefetch_->withhold([this, scan, is_whole] { set_whole(scan, is_whole); });
   const auto found = scans_.find(scan);
   if (scan == kLimitedScan || found == scans_.end()) return;
   found->second.is_whole = is_whole;
@@ -38,6 +42,17 @@ void ExpiringReads::close_scan(uint64_t scan) {
   bytes_ -= closed.mapped().bytes;
   if (closed.mapped().is_whole) return;
   for (const std::string& key : closed.mapped().keys) note_row(kLimitedScan, key);
+}
+
+void ExpiringReads::stop_scans(const ScanStops& stops) {
+  for (auto& [number, scan] : scans_) {
+    const auto stop = stops.find(number);
+    if (stop == stops.end()) continue;
+    std::erase_if(scan.keys,
+                  [&](const std::string& key) { return !stop->second.has_reached(key); });
+    scan.is_whole = false;
+    ++changes_;
+  }
 }
 
 std::vector<std::string_view> ExpiringReads::partial_rows() const {

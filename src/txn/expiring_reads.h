@@ -10,8 +10,11 @@
 
 #include "ashlar/status.h"
 #include "txn/first_expiry.h"
+#include "txn/scan_stop.h"
 
 namespace ashlar {
+
+class PrefetchedReads;
 
 // [TXN-6] A commit conflicts if a key has expired that was read by name, or that a partial scan has
 //         returned. A scan is partial until it has reached its end without a limit. Whole scans are
@@ -61,6 +64,9 @@ class ExpiringReads {
   void set_whole(uint64_t scan, bool is_whole);
   // Frees the number for another scan. The rows of a partial one still count.
   void close_scan(uint64_t scan);
+  // See TransactionState.
+  void record_through(PrefetchedReads* prefetch) { prefetch_ = prefetch; }
+  void stop_scans(const ScanStops& stops);
   std::vector<std::string_view> partial_rows() const;
   // Grows whenever partial_rows() may have changed.
   uint64_t changes() const { return changes_; }
@@ -73,6 +79,7 @@ class ExpiringReads {
   };
 
   const FirstExpiry* const seen_;
+  PrefetchedReads* prefetch_ = nullptr;
   bool is_enabled_ = false;
   int indirect_depth_ = 0;
   FirstExpiry named_;

@@ -7,6 +7,7 @@
 #include "base/mutants.h"
 #include "base/try.h"
 #include "env/read_ahead.h"
+#include "txn/prefetched_reads.h"
 #include "txn/write_set.h"
 
 namespace ashlar {
@@ -22,12 +23,12 @@ std::string describe_stored_key(std::string_view key) {
   return "key '" + shown + "'";
 }
 
+}  // namespace
+
 Status conflict_on(std::string_view key) {
   return Status::conflict("another commit changed " + describe_stored_key(key) +
                           "; run the transaction again");
 }
-
-}  // namespace
 
 Status expiry_conflict(std::string_view key) {
   return Status::conflict((is_system_key(key) ? "a key" : describe_stored_key(key)) +
@@ -71,6 +72,8 @@ bool ReadSet::has_key(std::string_view key) const {
 void ReadSet::add_key(std::string_view key) {
   const Key sought{hash_key(key), key};
   if (contains(sought)) return;
+  if (prefetch_ != nullptr && prefetch_->withholds()) [[unlikely]]
+    return prefetch_->withhold([this, copy = std::string(key)] { add_key(copy); });
   if (key_bytes_ > key_limit_) [[unlikely]]
     return widen_to(key);
   if (keys_.empty()) keys_.reserve(kFewKeys / 2);
@@ -83,10 +86,24 @@ void ReadSet::add_key(std::string_view key) {
   }
 }
 
+ReadRange* ReadSet::add_range(std::size_t bound_bytes) {
+  key_bytes_ += bound_bytes;
+  ReadRange* const range = ranges_.emplace_back(std::make_unique<ReadRange>()).get();
+  range->filter = filter_;
+  return prefetch_ != nullptr ? prefetch_->stand_in_for(range) : range;
+}
+
+void ReadSet::stop_scans(const ScanStops& stops) {
+  for (const auto& range : ranges_) {
+    const auto stop = stops.find(range->scan);
+    if (stop != stops.end() && !stop->second.narrow(&range->from, &range->to))
+      range->touched = false;
+  }
+}
+
 void ReadSet::widen_to(std::string_view key) {
   ReadRange*& range = is_system_key(key) ? further_system_keys_ : further_user_keys_;
-  if (range == nullptr) range = add_range();
-  range->filter = nullptr;  // it stands for keys that were read by name
+  if (range == nullptr) range = ranges_.emplace_back(std::make_unique<ReadRange>()).get();
   if (!range->touched || key < range->from) range->from = key;
   if (key >= range->to) range->to.assign(key).push_back('\0');
   range->touched = true;

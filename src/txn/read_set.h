@@ -13,9 +13,11 @@
 #include "base/byte_arena.h"
 #include "db/write/latest_state.h"
 #include "txn/key_ranges.h"
+#include "txn/scan_stop.h"
 
 namespace ashlar {
 
+class PrefetchedReads;
 class WriteSet;
 
 // [TXN-8] The reader of a filtered range has used only the entries that pass the filter. So a
@@ -33,8 +35,11 @@ struct ReadRange {
   std::string to;
   bool touched = false;                   // something, or the absence of it, was seen
   std::shared_ptr<RangeFilter> filter{};  // may be null
+  uint64_t scan = 0;                      // see CursorBounds
+  bool is_closed = false;                 // its cursor is gone
 
   bool is_filtered() const;
+  bool operator==(const ReadRange&) const = default;
 };
 
 // Threads: one at a time.
@@ -48,11 +53,10 @@ class ReadSet {
   bool has_key(std::string_view key) const;
   // For a cursor to widen while it moves; stays valid as long as the set.
   // `bound_bytes`: of the cursor's bounds.
-  ReadRange* add_range(std::size_t bound_bytes = 0) {
-    key_bytes_ += bound_bytes;
-    ranges_.emplace_back(std::make_unique<ReadRange>())->filter = filter_;
-    return ranges_.back().get();
-  }
+  ReadRange* add_range(std::size_t bound_bytes = 0);
+  // See TransactionState.
+  void record_through(PrefetchedReads* prefetch) { prefetch_ = prefetch; }
+  void stop_scans(const ScanStops& stops);
   // For the ranges that are added from now on.
   void set_filter(std::shared_ptr<RangeFilter> filter) { filter_ = std::move(filter); }
   // About how much memory it takes.
@@ -95,12 +99,15 @@ class ReadSet {
   std::unique_ptr<KeySet> many_keys_;    // the same, once they are many
   std::vector<std::unique_ptr<ReadRange>> ranges_;
   std::shared_ptr<RangeFilter> filter_;
+  PrefetchedReads* prefetch_ = nullptr;
   std::size_t key_bytes_ = 0;
   std::size_t key_limit_ = SIZE_MAX;
   ReadRange* further_user_keys_ = nullptr;
   ReadRange* further_system_keys_ = nullptr;
 };
 
+// The kConflict for a stored key that another commit has changed.
+Status conflict_on(std::string_view key);
 // The kConflict for a stored key that has expired since the transaction began.
 Status expiry_conflict(std::string_view key);
 

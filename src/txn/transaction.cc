@@ -238,7 +238,7 @@ Result<int64_t> Transaction::increment(Text key, Integer delta, std::chrono::mil
   }
   ASHLAR_TRY(check_key(key));
   ASHLAR_TRY(state_->usable());
-  ASHLAR_TRY_ASSIGN(const uint64_t new_expires_at_ms, state_->engine().expiry_of(ttl));
+  ASHLAR_TRY_ASSIGN(const uint64_t new_expires_at_ms, state_->expiry_of(ttl));
   const StoredKey stored(key);
   std::string value;
   uint64_t expires_at_ms = 0;
@@ -334,6 +334,10 @@ Status Transaction::rollback_to(std::string_view name) {
     return rpc::delegate_of(state_)->perform({.method = Method::kRollbackTo, .key = name});
   }
   return state_->rollback_to(name);
+}
+Status Transaction::confirm_writes() {
+  if (state_ != nullptr || !is_open()) return {};
+  return rpc::delegate_of(state_)->perform({.method = Method::kConfirm});
 }
 Status Transaction::commit() {
   Status done = state_ != nullptr ? state_->commit()

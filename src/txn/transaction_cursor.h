@@ -29,6 +29,9 @@ class TransactionCursor final : public Cursor, public Recycled<TransactionCursor
   TransactionCursor(std::unique_ptr<UserCursor> base, OpenBase open_base, WriteSet* writes,
                     ReadRange* read, FirstExpiry* first_expiry, CursorBounds bounds,
                     uint64_t now_ms);
+  ~TransactionCursor() override {
+    if (read_ != nullptr) read_->is_closed = true;
+  }
 
   void next() override;
   const Status& status() const override { return failure_.ok() ? base_->status() : failure_; }

@@ -108,7 +108,7 @@ bool TransactionState::records_reads() const {
 
 void TransactionState::record_range(std::string_view from, std::string_view to,
                                     const std::shared_ptr<RangeFilter>& filter) {
-  if (!records_reads()) return;
+  if (!tracks_reads()) return;
   const auto add = [&](const StoredRange& part) {
     *reads_.add_range(part.from.size() + part.to.size()) = {part.from, part.to, true, filter};
   };
@@ -120,7 +120,7 @@ void TransactionState::record_range(std::string_view from, std::string_view to,
 Status TransactionState::set(std::string_view key, std::string_view value,
                              std::chrono::milliseconds ttl) {
   if (ttl.count() == 0 || !is_open()) return set_until(key, value, 0);
-  ASHLAR_TRY_ASSIGN(const uint64_t expires_at_ms, engine_.expiry_of(ttl));
+  ASHLAR_TRY_ASSIGN(const uint64_t expires_at_ms, expiry_of(ttl));
   return set_until(key, value, expires_at_ms);
 }
 
@@ -205,6 +205,7 @@ bool TransactionState::has_written(std::string_view key, const WriteSet::Write**
   ASHLAR_TRY(usable());
   ASHLAR_TRY(check_stored_key(key));
   if (const WriteSet::Write* own = nullptr; has_written(key, &own)) {
+    if (!rebasable_.empty()) note_own_read(key);
     if (own == nullptr) return Status::no_such_key();
     if (marks_head(own->expires_at_ms) && plain != nullptr && head == nullptr)
       return read_written_head(*this, *own, plain, expiry);
@@ -219,7 +220,7 @@ bool TransactionState::has_written(std::string_view key, const WriteSet::Write**
   const Status sought = engine_.find(key, &*snapshot_, &found, hold_.clock_ms);
   const bool unrecorded =
       ASHLAR_MUTANT("absent-keys-not-validated") && sought.is(StatusCode::kNotFound);
-  if (records_reads() && !unrecorded) reads_.add_key(key);
+  if (tracks_reads() && !unrecorded && key != changing_key_) reads_.add_key(key);
   if (validates_expiry_) first_expiry_.note(found.expires_at_ms);
   expiring_reads_.note_named(key, found.expires_at_ms);
   ASHLAR_TRY(young());
@@ -245,6 +246,7 @@ Status TransactionState::get_many(std::span<const std::string_view> keys, const 
     ASHLAR_TRY(check_stored_key(keys[i]));
     const WriteSet::Write* own = nullptr;
     if (has_written(keys[i], &own)) {
+      if (!rebasable_.empty()) note_own_read(keys[i]);
       if (own != nullptr && marks_head(own->expires_at_ms)) {
         std::string whole;
         uint64_t deadline_ms = 0;
@@ -260,7 +262,7 @@ Status TransactionState::get_many(std::span<const std::string_view> keys, const 
       indexes.push_back(i);
     }
   }
-  if (records_reads()) {
+  if (tracks_reads()) {
     for (std::string_view key : unwritten) reads_.add_key(key);
   }
   const auto hand_out = [&](std::size_t i, const std::string_view* value, uint64_t expiry) {
@@ -334,7 +336,8 @@ std::unique_ptr<Cursor> TransactionState::new_stored_cursor(std::unique_ptr<User
     return is_open() ? open_base(rest) : nullptr;
   };
   ReadRange* const read =
-      records_reads() ? reads_.add_range(bounds.from.size() + bounds.to.size()) : nullptr;
+      tracks_reads() ? reads_.add_range(bounds.from.size() + bounds.to.size()) : nullptr;
+  if (read != nullptr) read->scan = bounds.scan;
   return std::make_unique<TransactionCursor>(std::move(base), std::move(open_rest), &writes_, read,
                                              validates_expiry_ ? &first_expiry_ : nullptr,
                                              std::move(bounds), hold_.clock_ms);
@@ -354,8 +357,10 @@ Status TransactionState::savepoint(std::string_view name) {
 
 Status TransactionState::rollback_to(std::string_view name) {
   ASHLAR_TRY(writable());
-  if (writes_.rollback_to(name)) return {};
-  return Status::not_found("no savepoint '" + std::string(name) + "'");
+  if (!writes_.rollback_to(name))
+    return Status::not_found("no savepoint '" + std::string(name) + "'");
+  pin_changes(writes_.size(), SIZE_MAX);
+  return {};
 }
 
 Status TransactionState::commit() {
@@ -371,6 +376,7 @@ Status TransactionState::commit_to(CommitRelay* relay) {
     BegunCommit begun(engine_, *rules_);
     Commit& commit = *begun;
     status = writes_.fill(engine_, &commit);
+    is_committing_ = true;
     if (status.ok()) {
       status = relay != nullptr ? relay->commit(this, &commit)
                                 : engine_.write_through(this, &commit, options_.durability);
@@ -392,8 +398,9 @@ Status TransactionState::join(TransactionState* group) {
   if (writes_.empty()) return {};
   ASHLAR_CHECK(&group->engine_ == &engine_);
   Status status = validate_after(group);
+  if (status.ok() && has_outdated()) status = rebase_onto(group);
   if (status.is(StatusCode::kConflict)) engine_.count_conflict();
-  if (status.ok()) append_to(group);
+  if (status.ok() && !has_outdated()) append_to(group);
   return status;
 }
 
@@ -407,6 +414,7 @@ Status TransactionState::validate_after(TransactionState* group) {
     return Status::conflict("an index was created or dropped meanwhile; run the transaction again");
   }
   const WriteSet& earlier = group->writes_;
+  ASHLAR_TRY(find_outdated([&](std::string_view key) { return check_unwritten(earlier, key); }));
   const auto passes = [&](RangeFilter& filter, std::string_view key) {
     const WriteSet::Write* const write = earlier.find(key);
     return write == nullptr || marks_head(write->expires_at_ms) ||
@@ -415,6 +423,7 @@ Status TransactionState::validate_after(TransactionState* group) {
   };
   if (options_.isolation == Isolation::kSerializable) return reads_.validate(earlier, passes);
   for (const WriteSet::Write& write : writes_.journal()) {
+    if (is_outdated(write)) continue;
     ASHLAR_TRY(write.kind == EntryKind::kDeleteRange
                    ? check_range_unwritten(earlier, write.key, write.value)
                    : check_unwritten(earlier, write.key));
@@ -427,10 +436,15 @@ void TransactionState::rollback() {
 }
 
 // [TXN-2]
-Status TransactionState::pass(const LatestState& latest, Commit*) {
+Status TransactionState::pass(const LatestState& latest, Commit* commit) {
   // Its deadlines count from a wrong time.
   if (hold_.clock_ms > engine_.clock().latest_ms() && !engine_.clock().follows())
     return Status::conflict("the clock was set back meanwhile; run the transaction again");
+  if (!rebasable_.empty() && latest.has_commits_since(sequence())) {
+    ASHLAR_TRY(find_outdated([&](std::string_view key) {
+      return check_unchanged(latest, key, hash_key(key), sequence());
+    }));
+  }
   ASHLAR_TRY(validate(latest));
   const auto passes = [&](RangeFilter& filter, std::string_view key) {
     return passes_filter(filter, &latest, key) || passes_filter(filter, nullptr, key);
@@ -440,6 +454,7 @@ Status TransactionState::pass(const LatestState& latest, Commit*) {
   const bool is_alone =
       !latest.has_commits_since(sequence()) || ASHLAR_MUTANT("backdated-past-commits");
   ASHLAR_TRY(validate_expiry(may_backdate_ && is_alone));
+  if (is_committing_ && has_outdated()) ASHLAR_TRY(rebase_commit(latest, commit));
   return young();
 }
 
@@ -505,7 +520,7 @@ Result<std::vector<TransactionState::Extension>> TransactionState::find_extensio
   const KeyRanges scanned = reads_.joined_ranges();
   std::vector<std::string_view> keys = writes_.keys_alive_at(now_ms);
   std::erase_if(keys, [&](std::string_view key) {
-    return records_reads() && !reads_.has_key(key) && !scanned.around(key);
+    return records_reads() && !reads_.has_key(key) && !scanned.around(key) && !has_rebasable(key);
   });
   const std::size_t written = keys.size();
   std::ranges::copy(expiring_reads_.partial_rows(), std::back_inserter(keys));
@@ -530,17 +545,14 @@ Result<std::vector<TransactionState::Extension>> TransactionState::find_extensio
 
 // First committer wins.
 Status TransactionState::validate_writes(const LatestState& latest, SequenceNumber since) const {
-  Status status;
-  if (ASHLAR_MUTANT("writes-not-validated")) return status;
-  if (!latest.has_commits_since(since)) return status;
-  writes_.for_each_written(
-      [&](std::string_view key) {
-        if (status.ok()) status = check_unchanged(latest, key, hash_key(key), since);
-      },
-      [&](std::string_view from, std::string_view to) {
-        if (status.ok()) status = check_range_unchanged(latest, from, to, since);
-      });
-  return status;
+  if (ASHLAR_MUTANT("writes-not-validated") || !latest.has_commits_since(since)) return {};
+  for (const WriteSet::Write& write : writes_.journal()) {
+    if (is_outdated(write)) continue;
+    ASHLAR_TRY(write.kind == EntryKind::kDeleteRange
+                   ? check_range_unchanged(latest, write.key, write.value, since)
+                   : check_unchanged(latest, write.key, hash_key(write.key), since));
+  }
+  return {};
 }
 
 }  // namespace ashlar

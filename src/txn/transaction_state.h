@@ -17,6 +17,7 @@
 #include "db/write/commit_size.h"
 #include "txn/expiring_reads.h"
 #include "txn/first_expiry.h"
+#include "txn/prefetched_reads.h"
 #include "txn/read_set.h"
 #include "txn/usage.h"
 #include "txn/write_companion.h"
@@ -36,6 +37,10 @@ namespace ashlar {
 //         writer can then have committed on the strength of a later expiry, so among writers the
 //         transaction is serialized at the time of its snapshot. [TXN-5] holds regardless, since a
 //         reader may have seen the entry gone.
+// [TXN-9] If another commit has changed the key of a rebasable change, the commit makes that change
+//         again on the newest state, logged or not yet synced, and drops its first writes. It does
+//         so only if the transaction has neither read nor otherwise written a key of the first
+//         writes or of the new ones. Nothing else that it did can then depend on them.
 //
 // Ownership: the Transaction's, and shared by its cursors, which may outlive that. The engine must
 //            outlive the cursors and the transaction's end. Later calls do not touch it.
@@ -65,6 +70,27 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
                     const std::shared_ptr<RangeFilter>& filter);
   // For reads that such a range stands for. A cursor keeps the setting that it was opened with.
   void pause_recording(bool is_paused) { is_recording_paused_ = is_paused; }
+
+  // [TXN-9] Reads and writes one key, with whatever is written along. It may run under the commit
+  // lock, and must tell its caller nothing about the key except that it has succeeded.
+  using KeyChange = std::function<Status(TransactionState& state)>;
+  // Call it before the first read.
+  void allow_rebase();
+  // Calls change() now. After allow_rebase(), the commit may call `again` in its place.
+  Status change_key(std::string_view key, const std::function<Status()>& change, KeyChange again);
+  // As Engine::expiry_of(), but a KeyChange may call it.
+  Result<uint64_t> expiry_of(std::chrono::milliseconds ttl) const;
+
+  // Until it is called with null, `prefetch` decides which reads are recorded.
+  void record_through(PrefetchedReads* prefetch) {
+    reads_.record_through(prefetch);
+    expiring_reads_.record_through(prefetch);
+  }
+  // Takes back the reads of the rows that the readers of these scans have not reached.
+  void stop_scans(const ScanStops& stops) {
+    reads_.stop_scans(stops);
+    expiring_reads_.stop_scans(stops);
+  }
 
   // Takes over the calling thread's write turn, if it has one, until the transaction ends. Any
   // thread can then commit it. It implies allow_backdating().
@@ -107,13 +133,13 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
     try {
       Status changed = change();
       if (settles && changed.ok()) changed = settle_contested();
-      if (!changed.ok()) writes_.truncate(before);
+      if (!changed.ok()) undo_writes_after(before);
       if (settles) contested_.clear();
       --open_changes_;
       return changed;
     } catch (...) {
       --open_changes_;
-      writes_.truncate(before);
+      undo_writes_after(before);
       throw;
     }
   }
@@ -222,6 +248,29 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   Result<std::vector<Extension>> find_extensions(uint64_t now_ms) const;
   void end();
 
+  // [TXN-9] These are in transaction_rebase.cc.
+  struct Rebasable {
+    std::string key;
+    KeyChange again;
+    std::size_t begin = 0;  // of its writes in the journal
+    std::size_t end = 0;
+    bool is_pinned = true;  // it has failed or was undone, or its writes were read
+    bool is_outdated = false;
+  };
+  // Snapshot isolation validates no reads, but a rebase has to know them.
+  bool tracks_reads() const { return records_reads() || (may_rebase_ && !is_recording_paused_); }
+  bool has_rebasable(std::string_view key) const;
+  void pin_changes(std::size_t first_write, std::size_t end);
+  void note_own_read(std::string_view key);
+  void undo_writes_after(std::size_t size);
+  // `check` returns kConflict for a key that another commit has changed.
+  Status find_outdated(const std::function<Status(std::string_view key)>& check);
+  bool has_outdated() const { return std::ranges::any_of(rebasable_, &Rebasable::is_outdated); }
+  bool is_outdated(const WriteSet::Write& write) const;
+  // Appends its writes to those of `target`, on which it makes the outdated changes again.
+  Status rebase_onto(TransactionState* target);
+  Status rebase_commit(const LatestState& latest, Commit* commit);
+
   Engine& engine_;
   const TransactionOptions options_;
   const WriteCompanionSource* const source_;
@@ -243,6 +292,12 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   std::size_t commit_share_ = SIZE_MAX;
   std::map<std::string, std::string, std::less<>> contested_;  // key, its first owner
   int open_changes_ = 0;                                       // nested calls of all_or_nothing()
+  std::vector<Rebasable> rebasable_;
+  std::string_view changing_key_;              // during change_key()
+  std::unique_ptr<TransactionState> rebased_;  // has bytes of the commit
+  bool may_rebase_ = false;
+  bool is_committing_ = false;  // pass() is for its own commit, not for a group's
+  bool has_commit_lock_ = false;
   bool was_logged_ = false;
   bool validates_expiry_ = false;
   bool has_turn_ = false;

@@ -36,6 +36,7 @@ class WriteSet {
   void del_range(std::string_view from, std::string_view to);
   // Appends the writes of `other` without copying their bytes, so `other` must outlive this set.
   void borrow_all(const WriteSet& other);
+  void borrow(const Write& write) { record(write); }
 
   bool empty() const { return journal_.empty(); }
   std::size_t size() const { return journal_.size(); }
@@ -87,17 +88,6 @@ class WriteSet {
   // Adds what the journal comes to, and raises the folder's format if a write needs that. The set
   // must outlive the commit.
   Status fill(Engine& engine, Commit* commit) const;
-  // Calls point(key) for each key written, and range(from, to) for each range deleted.
-  template <typename Point, typename Range>
-  void for_each_written(Point&& point, Range&& range) const {
-    for (const Write& write : journal_) {
-      if (write.kind == EntryKind::kDeleteRange) {
-        range(write.key, write.value);
-      } else {
-        point(write.key);
-      }
-    }
-  }
 
  private:
   static constexpr std::size_t kFewWrites = 8;

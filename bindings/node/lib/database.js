@@ -12,7 +12,7 @@ const { indexOptionsOf } = require("./query");
 const { Retries } = require("./retries");
 const { OPEN, checkCalls, checkCount, checkOptions } = require("./signatures");
 const { Store, encodeKey, methodsOf } = require("./store");
-const { Transaction, kAwaitCalls, kEndedByCaller } = require("./transaction");
+const { Transaction, kAwaitCalls, kCheckQueuedWrites, kEndedByCaller } = require("./transaction");
 const { DatabaseWatch } = require("./watch");
 
 // Compression in include/ashlar/options.h. The booleans are classic-level's.
@@ -116,14 +116,14 @@ class AshlarLevel extends Store {
   }
 
   begin(options) {
-    return this.#beginAfter(-1, options);
+    return this.#beginAttempt(-1, false, options);
   }
 
   async transaction(body, options) {
     if (typeof body !== "function") throw invalid("the transaction's body must be a function");
     const { retries = DEFAULT_RETRIES, ...settings } =
       knownOptions(options, [...Transaction.OPTIONS, "retries"]);
-    return this.#retries.run((conflicts) => this.#attempt(conflicts, body, settings),
+    return this.#retries.run((conflicts, isLast) => this.#attempt(conflicts, isLast, body, settings),
       wholeNumber(retries, "retries"));
   }
 
@@ -205,16 +205,16 @@ class AshlarLevel extends Store {
     return location;
   }
 
-  #beginAfter(conflicts, options) {
+  #beginAttempt(conflicts, isLast, options) {
     return whenOpen(this, async () => {
-      const transaction = new Transaction(this, options, conflicts);
+      const transaction = new Transaction(this, options, conflicts, isLast);
       await transaction.open();
       return transaction;
     });
   }
 
-  async #attempt(conflicts, body, settings) {
-    const transaction = await this.#beginAfter(conflicts, settings);
+  async #attempt(conflicts, isLast, body, settings) {
+    const transaction = await this.#beginAttempt(conflicts, isLast, settings);
     try {
       const result = await transaction[kWatch].runBody(body, transaction, conflicts > 0);
       await transaction[kAwaitCalls]();
@@ -223,6 +223,7 @@ class AshlarLevel extends Store {
       return result;
     } catch (error) {
       if (error?.code === "ASHLAR_CONFLICT") transaction[kWatch].explainConflict(error.message);
+      else await transaction[kCheckQueuedWrites]();
       throw error;
     } finally {
       await transaction.close();

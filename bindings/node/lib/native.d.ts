@@ -69,10 +69,11 @@ export function close(database: Handle): Promise<void>;
 export function snapshot(database: Handle): Handle;
 export function releaseSnapshot(snapshot: Handle): Promise<void> | undefined;
 export function begin(database: Handle, serializable: boolean, readOnly: boolean, onDisk: OnDisk,
-  timeout: number, conflicts: number): Handle | Promise<Handle>;
+  timeout: number, conflicts: number, isLast: boolean): Handle | Promise<Handle>;
 export function pauseAfter(conflicts: number): number;
 export function end(transaction: Handle, commits: boolean): Promise<void>;
 export function savepoint(transaction: Handle, name: string): Promise<void>;
+export function confirmWrites(transaction: Handle): Promise<void>;
 export function rollbackTo(transaction: Handle, name: string): Promise<void>;
 export function sync(database: Handle): Promise<void>;
 export function flush(database: Handle): Promise<void>;

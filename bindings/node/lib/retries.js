@@ -22,8 +22,7 @@ class Retries {
     try {
       for (let conflicts = 0; ; conflicts++) {
         try {
-          // On a gateway the reads of attempts 0 and 1 may conflict, which the last one must not.
-          return await attempt(conflicts === retries && conflicts < 2 ? -1 : conflicts);
+          return await attempt(conflicts, conflicts === retries);
         } catch (error) {
           if (error?.code !== "ASHLAR_CONFLICT" || conflicts === retries) throw error;
         }

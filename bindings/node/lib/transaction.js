@@ -15,6 +15,7 @@ const { showWarnings } = require("./warnings");
 // Set by commit() and rollback().
 const kEndedByCaller = Symbol("endedByCaller");
 const kAwaitCalls = Symbol("awaitCalls");
+const kCheckQueuedWrites = Symbol("checkQueuedWrites");
 // For the calls that go on after a body has returned.
 const LONGEST_WAIT_MS = 10_000;
 const READS = ["get", "getMany", "has", "hasMany", "getCollection", "ttl", "count", "countWhere",
@@ -58,9 +59,9 @@ class Transaction extends Store {
   #commits = false;
   #commitError;
 
-  constructor(db, options, conflicts) {
+  constructor(db, options, conflicts, isLast) {
     const given = knownOptions(options, Transaction.OPTIONS);
-    /** @type {[boolean, boolean, boolean | undefined, number, number]} */
+    /** @type {[boolean, boolean, boolean | undefined, number, number, boolean]} */
     const settings = [
       choice(given.isolation ?? "serializable", "isolation",
         { serializable: true, snapshot: false }),
@@ -68,6 +69,7 @@ class Transaction extends Store {
       onDisk(given),
       wholeNumber(given.timeout ?? 0, "timeout"),
       conflicts,
+      isLast,
     ];
     super({ implicitSnapshots: false, additionalMethods: Transaction.#METHODS },
       { keyEncoding: db.keyEncoding(), valueEncoding: db.valueEncoding() });
@@ -128,6 +130,15 @@ class Transaction extends Store {
     }
   }
 
+  // A body's error may follow from a queued write that has failed. That is a conflict.
+  async [kCheckQueuedWrites]() {
+    try {
+      if (this.status === "open") await native.confirmWrites(this.#handle);
+    } catch (error) {
+      if (error?.code === "ASHLAR_CONFLICT") throw error;
+    }
+  }
+
   async commit() {
     if (this[kWatch].pendingReads.size > 0) await this[kAwaitCalls]();
     requireOpen(this);
@@ -169,4 +180,4 @@ class Transaction extends Store {
 }
 checkCalls(Transaction);
 
-module.exports = { Transaction, kAwaitCalls, kEndedByCaller };
+module.exports = { Transaction, kAwaitCalls, kCheckQueuedWrites, kEndedByCaller };

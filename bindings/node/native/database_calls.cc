@@ -138,7 +138,8 @@ napi_value pause_after(const Call& call) {
   return call.js.count(Database::pause_after(static_cast<int>(call[0].integer())).count());
 }
 
-// (database, serializable, readOnly, onDisk, ageLimit, conflicts) -> handle, or a promise of it
+// (database, serializable, readOnly, onDisk, ageLimit, conflicts, isLast) -> handle, or a promise
+// of it
 napi_value begin_transaction(const Call& call) {
   const TransactionOptions options{
       .isolation = call[1].boolean() ? Isolation::kSerializable : Isolation::kSnapshot,
@@ -146,16 +147,18 @@ napi_value begin_transaction(const Call& call) {
       .durability = durability_of(call[3]),
       .age_limit = std::chrono::milliseconds(call[4].integer())};
   const auto conflicts = static_cast<int>(call[5].integer());
+  const bool is_last = call[6].boolean();
   Source source = call.source();
   const bool may_wait = source.store->is_connected || conflicts > 0;
   source.transaction = std::make_shared<Transaction>(
-      may_wait ? Transaction(nullptr) : source.database().begin_after(conflicts, options));
+      may_wait ? Transaction(nullptr)
+               : source.database().begin_attempt(conflicts, is_last, options));
   const Handle handle = call.addon.add(std::move(source));
   Source& added = call.addon.sources[handle];
   added.transaction_queue = conflicts > 0 ? kRetryQueues + handle : handle;
   if (!may_wait) return call.js.count(handle);
-  return added.submit(kSlowQueue, [added, conflicts, options, handle] {
-    *added.transaction = added.database().begin_after(conflicts, options);
+  return added.submit(kSlowQueue, [added, conflicts, is_last, options, handle] {
+    *added.transaction = added.database().begin_attempt(conflicts, is_last, options);
     return count_reply(handle);
   });
 }
@@ -173,6 +176,13 @@ napi_value end_transaction(const Call& call) {
     source.transaction->rollback();
     return Reply();
   });
+}
+
+// (transaction)
+napi_value confirm_writes(const Call& call) {
+  const Source& source = call.source();
+  return source.submit(kSlowQueue,
+                       [source] { return status_reply(source.transaction->confirm_writes()); });
 }
 
 // (transaction, name)
@@ -273,6 +283,7 @@ std::span<const Export> database_exports() {
       {"begin", begin_transaction},
       {"end", end_transaction},
       {"savepoint", call_with_savepoint<&Transaction::savepoint>},
+      {"confirmWrites", confirm_writes},
       {"rollbackTo", call_with_savepoint<&Transaction::rollback_to>},
       {"sync", maintain<&Database::sync, kWriteQueue>},
       {"flush", maintain<&Database::flush, kSlowQueue>},

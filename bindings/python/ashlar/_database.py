@@ -207,17 +207,13 @@ class Database(Documents):
                     durability: Durability | None = None,
                     timeout: Duration | None = None) -> Transaction:
         """Begin a transaction. Only calls on the returned object are part of it."""
-        return self._begin_after(-1, isolation, read_only, durability, timeout)
+        return self._begin_attempt(-1, False, isolation, read_only, durability, timeout)
 
-    @staticmethod
-    def _attempt_number(conflicts: int, retries: int) -> int:
-        """On a gateway the reads of attempts 0 and 1 may conflict, which the last one must not."""
-        return -1 if retries <= conflicts < 2 else conflicts
-
-    def _begin_after(self, conflicts: int, isolation: Isolation, read_only: bool,
-                     durability: Durability | None, timeout: Duration | None) -> Transaction:
+    def _begin_attempt(self, conflicts: int, is_last: bool, isolation: Isolation, read_only: bool,
+                       durability: Durability | None, timeout: Duration | None) -> Transaction:
         transaction = Transaction()
-        transaction._begin(self, isolation, read_only, durability, timeout, False, conflicts)
+        transaction._begin(self, isolation, read_only, durability, timeout, False, conflicts,
+                           is_last)
         if not read_only:
             self._router.watch(transaction)
         return transaction
@@ -229,11 +225,15 @@ class Database(Documents):
         self._require_no_transaction()
         conflicts = 0
         while True:
-            attempt = self._begin_after(self._attempt_number(conflicts, retries), isolation, False,
-                                        durability, timeout)
+            attempt = self._begin_attempt(conflicts, conflicts >= retries, isolation, False,
+                                          durability, timeout)
             try:
                 with attempt:
-                    return body(attempt)
+                    try:
+                        return body(attempt)
+                    except Exception as error:
+                        attempt._check_queued_writes(error)
+                        raise
             except ConflictError as error:
                 attempt._explain_conflict(str(error))
                 if conflicts >= retries:

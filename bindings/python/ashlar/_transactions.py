@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from ._documents import Documents
+from ._errors import ConflictError, Error
 from ._warnings import calling_place, warn
 
 TransactionT = TypeVar("TransactionT", bound="Transaction")
@@ -50,6 +51,16 @@ class Transaction(Documents):
     def rollback_to(self, name: str) -> None:
         """Undo the writes since the savepoint."""
         self._rollback_to(name)
+
+    def _check_queued_writes(self, error: Exception) -> None:
+        """Raise ConflictError if the body's `error` may follow from a write that has failed."""
+        try:
+            if not isinstance(error, ConflictError):
+                self._confirm_writes()
+        except ConflictError:
+            raise
+        except Error:
+            pass  # the transaction or the database has ended
 
     def _note_outside_call(self, writes: bool) -> None:
         """Code inside the transaction's block called the database, and did not join it."""

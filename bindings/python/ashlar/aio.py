@@ -45,6 +45,7 @@ class Transaction(Documents):
 
     savepoint = threaded(_transactions.Transaction.savepoint)
     rollback_to = threaded(_transactions.Transaction.rollback_to)
+    _check_queued_writes = threaded(_transactions.Transaction._check_queued_writes)
 
     async def __aenter__(self: TransactionT) -> TransactionT:
         return self
@@ -152,15 +153,16 @@ class Database(Documents):
                     durability: Durability | None = None,
                     timeout: Duration | None = None) -> Opening[Transaction]:
         """Begin a transaction. Only calls on the returned object are part of it."""
-        return self._begin_after(-1, isolation, read_only, durability, timeout)
+        return self._begin_attempt(-1, False, isolation, read_only, durability, timeout)
 
-    def _begin_after(self, conflicts: int, isolation: Isolation, read_only: bool,
-                     durability: Durability | None,
-                     timeout: Duration | None) -> Opening[Transaction]:
+    def _begin_attempt(self, conflicts: int, is_last: bool, isolation: Isolation, read_only: bool,
+                       durability: Durability | None,
+                       timeout: Duration | None) -> Opening[Transaction]:
         async def begin() -> Transaction:
             runner = self._retry_runner if conflicts > 0 else self._runner
             transaction = await runner.run(lambda: Transaction(
-                self._blocking._begin_after(conflicts, isolation, read_only, durability, timeout),
+                self._blocking._begin_attempt(conflicts, is_last, isolation, read_only, durability,
+                                              timeout),
                 SerialQueue(runner), read_only))
             if not read_only:
                 self._blocking._router.watch(transaction._blocking)  # in the caller's context
@@ -178,9 +180,13 @@ class Database(Documents):
             self._transacting_tasks += 1
             transaction = None
             try:
-                async with self._begin_after(self._blocking._attempt_number(conflicts, retries),
-                                             isolation, False, durability, timeout) as transaction:
-                    return await body(transaction)
+                async with self._begin_attempt(conflicts, conflicts >= retries, isolation, False,
+                                               durability, timeout) as transaction:
+                    try:
+                        return await body(transaction)
+                    except Exception as error:
+                        await transaction._check_queued_writes(error)
+                        raise
             except ConflictError as error:
                 if transaction is not None:
                     transaction._blocking._explain_conflict(str(error))

@@ -163,9 +163,9 @@ Ref become_raw_view(PyObject* self, PyObject* arguments) {
 Ref begin_transaction(PyObject* self, PyObject* arguments) {
   PyObject *parent, *durability, *timeout;
   const char* isolation;
-  int read_only, binds, conflicts = -1;
-  parse(arguments, "O!spOOp|i:transaction", handle_type, &parent, &isolation, &read_only,
-        &durability, &timeout, &binds, &conflicts);
+  int read_only, binds, conflicts = -1, is_last = 0;
+  parse(arguments, "O!spOOp|ip:transaction", handle_type, &parent, &isolation, &read_only,
+        &durability, &timeout, &binds, &conflicts, &is_last);
   const TransactionOptions options{.isolation = to_isolation(isolation),
                                    .read_only = read_only != 0,
                                    .durability = to_durability(durability),
@@ -178,8 +178,8 @@ Ref begin_transaction(PyObject* self, PyObject* arguments) {
   begun->set_needs_routing(!options.read_only);
   begun->set_watched(!options.read_only);
   const auto begin = [&] {
-    begun->transaction =
-        std::make_unique<Transaction>(connection.database->begin_after(conflicts, options));
+    begun->transaction = std::make_unique<Transaction>(
+        connection.database->begin_attempt(conflicts, is_last != 0, options));
     return true;
   };
   // After open(), a first attempt takes a snapshot and never waits, so it keeps the GIL.
@@ -266,6 +266,13 @@ Ref take_unreported_writes(PyObject* self, PyObject*) {
   return Ref::boolean(handle.connection && handle.connection->take_unreported_writes() > 0);
 }
 
+Ref confirm_writes(PyObject* self, PyObject*) {
+  const Status sent = run_on_transaction(
+      handle_of(self), [](Transaction& transaction) { return transaction.confirm_writes(); });
+  if (sent.is(StatusCode::kConflict)) check(sent);
+  return Ref::none();
+}
+
 template <Status (Transaction::*Function)(std::string_view)>
 Ref with_savepoint(PyObject* self, PyObject* name) {
   const std::string text = to_string(name);
@@ -317,6 +324,7 @@ Ref make_handle_type() {
       method<become_raw_view>("_view"),
       method<begin_transaction>("_begin"),
       method<pause_after>("_pause_after"),
+      method<confirm_writes>("_confirm_writes", METH_NOARGS),
       method<end_transaction>("_end"),
       method<explain_conflict>("_explain_conflict", METH_O),
       method<was_used>("_was_used", METH_NOARGS),

@@ -11,8 +11,9 @@ namespace ashlar::cluster {
 // Messages between nodes that are not stored need no raise of the format version. A node sends them
 // to those that name this version: command calls, the details of forwarded requests, and contacts.
 inline constexpr uint64_t kCommandCallProtocol = 1;
-inline constexpr uint64_t kQueryTraceProtocol = 2;  // ASH.PART TRACE
-inline constexpr uint64_t kNewestProtocol = kQueryTraceProtocol;
+inline constexpr uint64_t kQueryTraceProtocol = 2;      // ASH.PART TRACE
+inline constexpr uint64_t kRecentCommandsProtocol = 3;  // those with redis::kRecent
+inline constexpr uint64_t kNewestProtocol = kRecentCommandsProtocol;
 
 struct NodeProfile {
   void append_to(std::string* out) const;

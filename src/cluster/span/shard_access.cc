@@ -189,10 +189,19 @@ Status CutAccess::note_query(std::string_view prefix, QueryReads* reads) {
   return {};
 }
 
-std::shared_ptr<KeyRange> CutAccess::track_scan(const KeyRange& bounds, SlotRange slots) {
+std::shared_ptr<KeyRange> CutAccess::track_scan(const CursorBounds& bounds, SlotRange slots) {
   if (!records_reads_) return nullptr;
   read_bytes_ += kBytesPerRecordedRead + bounds.from.size() + bounds.to.size();
-  return scans_.emplace_back(std::make_shared<KeyRange>(bounds), slots).first;
+  scans_.push_back(
+      {std::make_shared<KeyRange>(KeyRange{bounds.from, bounds.to}), slots, bounds.scan});
+  return scans_.back().passed;
+}
+
+void CutAccess::stop_scans(const ScanStops& stops) {
+  std::erase_if(scans_, [&](const Scan& scan) {
+    const auto stop = stops.find(scan.number);
+    return stop != stops.end() && !stop->second.narrow(&scan.passed->from, &scan.passed->to);
+  });
 }
 
 Responses CutAccess::send(ByShard<Request> requests) {

@@ -14,6 +14,8 @@
 #include "cluster/span/fetched_rows.h"
 #include "cluster/span/row_merger.h"
 #include "cluster/span/waiting.h"
+#include "read/user_cursor.h"
+#include "txn/scan_stop.h"
 
 namespace ashlar::cluster {
 
@@ -45,7 +47,8 @@ class ShardAccess {
   virtual Status note_query(std::string_view /*prefix*/, QueryReads* /*reads*/) { return {}; }
 
   // For a cursor over these slots, which sets the range to the keys that it has passed.
-  virtual std::shared_ptr<KeyRange> track_scan(const KeyRange& /*bounds*/, SlotRange /*slots*/) {
+  virtual std::shared_ptr<KeyRange> track_scan(const CursorBounds& /*bounds*/,
+                                               SlotRange /*slots*/) {
     return nullptr;
   }
 
@@ -112,7 +115,11 @@ class CutAccess : public ShardAccess {
     std::set<std::string> keys;
     std::vector<KeyRange> ranges;
   };
-  using Scan = std::pair<std::shared_ptr<KeyRange>, SlotRange>;
+  struct Scan {
+    std::shared_ptr<KeyRange> passed;
+    SlotRange slots;
+    uint64_t number = 0;  // CursorBounds::scan
+  };
 
   CutAccess(std::shared_ptr<const Cut> cut, const Coordinator* coordinator, bool records_reads)
       : cut_(std::move(cut)), coordinator_(*coordinator), records_reads_(records_reads) {}
@@ -135,7 +142,8 @@ class CutAccess : public ShardAccess {
   bool records_reads() const override { return records_reads_; }
   // Leaves the ranges that it has recorded in `reads`.
   Status note_query(std::string_view prefix, QueryReads* reads) override;
-  std::shared_ptr<KeyRange> track_scan(const KeyRange& bounds, SlotRange slots) override;
+  std::shared_ptr<KeyRange> track_scan(const CursorBounds& bounds, SlotRange slots) override;
+  void stop_scans(const ScanStops& stops);
 
  protected:
   Responses send(ByShard<Request> requests) override;

@@ -43,7 +43,7 @@ class SpanBackend::SpanCursor final : public Cursor {
         key_(bounds_.reverse ? bounds_.to : bounds_.from) {
     if (bounds_.limit > 0 && !is_collection_record(bounds_.from))
       passed_ = backend->access_.track_scan(
-          {bounds_.from, bounds_.to}, slots_of_prefix(prefix_of_names(bounds_.from, bounds_.to)));
+          bounds_, slots_of_prefix(prefix_of_names(bounds_.from, bounds_.to)));
     advance();
   }
   void next() override { advance(); }

@@ -55,7 +55,7 @@ void GatewayTransaction::add_checks(const LockedAccess& locked, CommitMode mode,
     check_on(shard).keys.assign(reads.keys.begin(), reads.keys.end());
     check_on(shard).ranges = join_ranges(reads.ranges);
   }
-  for (const auto& [scan, slots] : access_->scans()) {
+  for (const auto& [scan, slots, number] : access_->scans()) {
     for (const int shard : access_->shards_of(slots)) check_on(shard).ranges.push_back(*scan);
   }
   if (mode == CommitMode::kBackdated && !ASHLAR_MUTANT("backdated-past-commits")) {
@@ -107,7 +107,7 @@ Status GatewayTransaction::fetch_scanned_deadlines() {
   }
   KeyRanges scanned;
   for (const StoredRange& range : queried) scanned.add(range.from, range.to);
-  for (const auto& [scan, slots] : access_->scans()) scanned.add(scan->from, scan->to);
+  for (const auto& [scan, slots, number] : access_->scans()) scanned.add(scan->from, scan->to);
   for (const auto& [shard, reads] : access_->reads()) {
     for (const KeyRange& range : reads.ranges) scanned.add(range.from, range.to);
   }

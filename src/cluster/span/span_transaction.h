@@ -39,6 +39,10 @@ class GatewayTransaction final : public redis::SpanTransaction {
   uint64_t sequence() const override { return access_->cut().sequence; }
   void savepoint(std::string_view name) override { backend_->writes().mark(name); }
   void rollback_to(std::string_view name) override { backend_->writes().rollback_to(name); }
+  void stop_scans(const ScanStops& stops) override {
+    access_->stop_scans(stops);
+    backend_->expiring_reads().stop_scans(stops);
+  }
   Status commit() override;
 
  private:

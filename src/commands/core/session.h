@@ -18,6 +18,7 @@
 #include "commands/core/key_filter.h"
 #include "commands/core/watch_table.h"
 #include "resp/reply.h"
+#include "txn/scan_stop.h"
 #include "types/lookups.h"
 #include "types/own_slots.h"
 
@@ -59,6 +60,7 @@ class SpanTransaction {
   virtual uint64_t sequence() const = 0;
   virtual void savepoint(std::string_view name) = 0;
   virtual void rollback_to(std::string_view name) = 0;
+  virtual void stop_scans(const ScanStops& stops) = 0;
   // Waits for the shards.
   virtual Status commit() = 0;
 };
@@ -79,6 +81,7 @@ struct OpenTransaction {
   bool is_serializable = true;
   bool is_read_only = false;
   bool has_immediate_uniqueness = false;
+  bool rebases = false;  // [TXN-9] A cluster does not heed it.
   // Only a gateway heeds these two.
   bool has_feed = true;
   bool is_deferred = false;
@@ -88,6 +91,7 @@ struct OpenTransaction {
   int slot = -1;
   // Routing or Session::write_refusal has refused one of its commands, so it must not commit.
   bool is_incomplete = false;
+  uint64_t successes = 0;  // the commands since the last one that failed
   Effects effects;
   // Its user or the rules have changed, so its writes so far may no longer be permitted.
   bool has_outdated_permissions = false;

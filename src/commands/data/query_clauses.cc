@@ -68,6 +68,7 @@ class ClauseParser {
     if (take(kReturning, "returning")) return set_flag(&clauses_.wants_document, true);
     if (take(kCountOnly, "countonly")) return set_flag(&clauses_.counts_only, true);
     if (take(kStopped, "stopped")) return set_flag(&clauses_.is_stopped, true);
+    if (take(kScan, "scan")) return take_count(1, &clauses_.scan);
     if (take(kHeads, "collections")) return take_collections();
     for (const auto& [word, kind] : kAggregates) {
       if (take(kAggregate, word)) return take_aggregate(kind);

@@ -32,6 +32,7 @@ enum Clause : uint32_t {
   kStopped = 1U << 17,    // STOPPED
   kRowTokens = 1U << 18,  // TOKENS
   kReturning = 1U << 19,  // RETURNING
+  kScan = 1U << 20,       // SCAN number
 };
 
 struct Syntax {
@@ -53,6 +54,7 @@ struct Clauses {
   bool wants_row_tokens = false;
   bool wants_document = false;
   bool is_stopped = false;  // the client has not used all rows of its last such scan
+  uint64_t scan = 0;        // for the STOP clause of ASH.COMMIT; 0: none
   // For COLLECTIONS: how many strings the scan may pass. 0 without that clause.
   uint64_t collections_within = 0;
 };

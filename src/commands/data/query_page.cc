@@ -13,6 +13,10 @@ void note_row(const Call& call, uint64_t scan, std::string_view name) {
 // tokens to the end is a whole scan, whatever the size of the pages. A single page with LIMIT is
 // not.
 void Page::note_rows(bool is_last) const {
+  if (clauses_.scan != 0) {
+    for (const std::string& key : keys_) note_row(call_, client_scan(clauses_.scan), key);
+    return call_.store.expiring_reads().set_whole(client_scan(clauses_.scan), is_last);
+  }
   const bool has_second = call_.args.size() > 2 && !is_word(call_.args[0], "ash.prefix");
   const uint64_t scan = hash_key(std::string(call_.args[1]) + '\0' +
                                  std::string(has_second ? call_.args[2] : "") + clauses_.shape);

@@ -21,7 +21,8 @@ void note_row(const Call& call, uint64_t scan, std::string_view name);
 // would add keys to what a transaction has read.
 class Page {
  public:
-  // Without LIMIT, a page ends at whichever of these it reaches first.
+  // Without LIMIT, a page ends at whichever of these it reaches first. SCAN keeps the limit of
+  // bytes.
   static constexpr uint64_t kDefaultRows = 1000;
   static constexpr std::size_t kDefaultBytes = std::size_t{1} << 20;
 
@@ -29,7 +30,7 @@ class Page {
       : call_(call),
         clauses_(clauses),
         most_rows_(clauses.has_limit() ? clauses.query.limit : kDefaultRows),
-        most_bytes_(clauses.has_limit() ? SIZE_MAX : kDefaultBytes) {}
+        most_bytes_(clauses.has_limit() && clauses.scan == 0 ? SIZE_MAX : kDefaultBytes) {}
 
   uint64_t most_rows() const { return most_rows_; }
   bool is_full() const { return rows_ >= most_rows_ || frames_.size() >= most_bytes_; }

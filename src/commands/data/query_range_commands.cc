@@ -14,13 +14,13 @@ namespace ashlar::redis::query_commands {
 namespace {
 
 constexpr uint32_t kRangeClauses =
-    kReverse | kLimit | kKeysOnly | kAfter | kHeads | kCountOnly | kStopped;
+    kReverse | kLimit | kKeysOnly | kAfter | kHeads | kCountOnly | kStopped | kScan;
 constexpr Syntax kRangeSyntax{kRangeClauses,
                               "ASH.RANGE from to [REV] [LIMIT count] [KEYSONLY] [AFTER token] "
-                              "[COLLECTIONS [WITHIN count]] [COUNTONLY] [STOPPED]"};
+                              "[COLLECTIONS [WITHIN count]] [COUNTONLY] [STOPPED] [SCAN number]"};
 constexpr Syntax kPrefixSyntax{kRangeClauses,
                                "ASH.PREFIX prefix [REV] [LIMIT count] [KEYSONLY] [AFTER token] "
-                               "[COLLECTIONS [WITHIN count]] [COUNTONLY] [STOPPED]"};
+                               "[COLLECTIONS [WITHIN count]] [COUNTONLY] [STOPPED] [SCAN number]"};
 
 char token_kind(const Clauses& clauses) {
   return clauses.reverse ? 'r' : 'k';
@@ -151,7 +151,8 @@ Status scan_range(const Call& call, const RangeQuery& range, const VisitString& 
         call.store.new_cursor({.from = std::move(part.from),
                                .to = std::move(part.to),
                                .reverse = range.reverse,
-                               .keys_only = range.query.keys_only || range.counts_only}));
+                               .keys_only = range.query.keys_only || range.counts_only,
+                               .scan = range.scan != 0 ? client_scan(range.scan) : 0}));
     for (const auto& [stored, value] : entries) {
       const std::optional<Key> key = key_of_stored(stored);
       if (!key) continue;

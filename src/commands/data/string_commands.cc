@@ -33,13 +33,15 @@ Status get(Call& call) {
   return {};
 }
 
+template <bool kRefusesCollections>
 Status mget(Call& call) {
   const ScratchObject object;
   call.reply.array(call.args.size() - 1);
   auto ahead = keys_ahead(call, call.args.subspan(1), true);
   for (std::size_t i = 1; i < call.args.size(); ++i) {
     ahead.next();
-    ASHLAR_TRY(call.store.load(call.key(i), object.get()));
+    ASHLAR_TRY(kRefusesCollections ? load_string(call, i, object.get())
+                                   : call.store.load(call.key(i), object.get()));
     reply_value(call, *object);
     ASHLAR_TRY(call.keep_going());
   }
@@ -185,6 +187,15 @@ Status getdel(Call& call) {
   return object->exists() ? call.store.erase(call.key(1)) : Status();
 }
 
+Status delifeq(Call& call) {
+  const ScratchObject object;
+  ASHLAR_TRY(load_string(call, 1, object.get()));
+  const bool is_equal = object->exists() && object->value == call.args[2];
+  call.reply.integer(is_equal ? 1 : 0);
+  if (is_equal) notify(call, kGenericEvent, "del");
+  return is_equal ? call.store.erase(call.key(1)) : Status();
+}
+
 Status getex(Call& call) {
   ASHLAR_TRY_ASSIGN(const SetOptions options, parse_set_options(call.args.subspan(2), false));
   const ScratchObject object;
@@ -313,8 +324,11 @@ KeyFlags key_flags_of_set(Arguments args) {
 std::vector<CommandSpec> specs() {
   return {
       {"get", 2, kRead, "@string @fast", key_at(1, use::kRead), get, "Returns a string."},
-      {"mget", -2, kRead, "@string @fast", key_range(1, -1, use::kRead), mget,
+      {"mget", -2, kRead, "@string @fast", key_range(1, -1, use::kRead), mget<false>,
        "Returns several strings.", cluster_tips(RequestPolicy::kMultiShard)},
+      {"ash.mget", -2, kRead | kRecent, "@string @fast @ashlar", key_range(1, -1, use::kRead),
+       mget<true>, "Returns several strings, or fails if a key has another type.",
+       cluster_tips(RequestPolicy::kMultiShard)},
       {"strlen", 2, kRead, "@string @fast", key_at(1, use::kInspect), length,
        "Returns the length of a string."},
       {"getrange", 4, kRead, "@string", key_at(1, use::kRead), getrange,
@@ -334,6 +348,8 @@ std::vector<CommandSpec> specs() {
        "Stores a string and returns the old one."},
       {"getdel", 2, kWrite, "@string @fast", key_at(1, use::kReadDelete), getdel,
        "Returns a string and deletes it."},
+      {"delifeq", 3, kWrite | kRecent, "@string @fast", key_at(1, use::kReadDelete), delifeq,
+       "Deletes a string if it has a given value."},
       {"getex", -2, kWrite, "@string @fast", key_at(1, use::kReadUpdate), getex,
        "Returns a string and changes its expiry time."},
       {"mset", -3, kWrite, "@string", key_range(1, -1, use::kOverwrite, 2), mset,

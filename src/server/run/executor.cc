@@ -64,6 +64,10 @@ void count_inner_errors(ServerState& state, Client& client, std::string_view rep
 // `begin` is where the request's reply starts in the output.
 void finish_request(Client& client, std::size_t begin) {
   const Command* const command = client.request().command;
+  if (OpenTransaction* const open = client.transaction.get()) {
+    const bool has_failed = client.output.size() > begin && client.output[begin] == '-';
+    open->successes = has_failed ? 0 : open->successes + 1;
+  }
   if (client.reply_mode != ReplyMode::kOn) {
     // Confirmations of subscriptions are pushes, which CLIENT REPLY does not suppress.
     const bool is_push = command != nullptr && command->has(kPushes) &&

@@ -8,6 +8,7 @@
 
 #include "api/database_internals.h"
 #include "commands/core/probes.h"
+#include "resp/numbers.h"
 #include "server/run/request_hooks.h"
 #include "server/run/router.h"
 #include "server/run/writer.h"
@@ -124,6 +125,7 @@ void open_state(const ServerState& state, const Client& client, OpenTransaction*
   open->state->set_validates_expiry(true);
   // In a cluster, the shard's locks decide, since a writer may commit on other shards only.
   open->state->allow_backdating(open->turn_id != 0 && state.router == nullptr);
+  if (open->rebases && state.router == nullptr) open->state->allow_rebase();
   open->lease = std::make_shared<Shard::Lease>(shard.share());
   open->shard = &shard;
 }
@@ -139,6 +141,8 @@ Status begin(const ServerState* state, Call& call) {
       open->has_immediate_uniqueness = true;
     } else if (is_word(option, "readonly")) {
       open->is_read_only = true;
+    } else if (is_word(option, "rebase")) {
+      open->rebases = true;
     } else if (is_word(option, "sequence")) {
       replies_sequence = true;
     } else if (is_word(option, "nofeed") || is_word(option, "deferred")) {
@@ -149,7 +153,7 @@ Status begin(const ServerState* state, Call& call) {
     } else {
       return command_error(
           "ERR syntax error; the usage is ASH.BEGIN [SNAPSHOT] [READONLY] [IMMEDIATE] [SEQUENCE] "
-          "[TURN id] [NOFEED] [DEFERRED]");
+          "[TURN id] [NOFEED] [DEFERRED] [REBASE]");
     }
   }
   if (client_of(call).route.is_gateway()) {
@@ -169,7 +173,36 @@ Status require_transaction(const Call& call) {
   return command_error("ERR '" + std::string(call.command.name) + "' without ASH.BEGIN");
 }
 
+struct CommitClauses {
+  uint64_t successes = 0;  // [QUEUE-1] so many commands before it must have succeeded
+  ScanStops stops;         // [TXN-10]
+};
+
+Result<CommitClauses> parse_commit_clauses(const Call& call) {
+  CommitClauses clauses;
+  std::string buffer;
+  for (Arguments left = call.args.subspan(1); !left.empty();) {
+    const bool is_reverse = is_word(left[0], "stoprev");
+    const std::size_t count = is_reverse || is_word(left[0], "stop") ? 3 : 2;
+    const int64_t number = left.size() < count ? -1 : parse_integer(left[1]).value_or(-1);
+    if (number < 1 || (count == 2 && !is_word(left[0], "ifok"))) {
+      return command_error(
+          "ERR syntax error; the usage is ASH.COMMIT [IFOK count] [STOP|STOPREV scan key]...");
+    }
+    if (count == 2) {
+      clauses.successes = static_cast<uint64_t>(number);
+    } else {
+      const std::string_view key =
+          left[2].empty() ? "" : stored_key({call.database, left[2]}, &buffer);
+      clauses.stops[client_scan(static_cast<uint64_t>(number))] = {std::string(key), is_reverse};
+    }
+    left = left.subspan(count);
+  }
+  return clauses;
+}
+
 Status commit(ServerState* state, Call& call) {
+  ASHLAR_TRY_ASSIGN(const CommitClauses clauses, parse_commit_clauses(call));
   ASHLAR_TRY(require_transaction(call));
   std::unique_ptr<OpenTransaction>& open = client_of(call).committing;
   open = std::move(call.session.transaction);
@@ -183,7 +216,10 @@ Status commit(ServerState* state, Call& call) {
   }
   const Status* const refusal = call.session.write_refusal;
   if (refusal != nullptr && has_writes) return *refusal;
+  if (open->successes < clauses.successes) open->is_incomplete = true;
   ASHLAR_TRY(check_complete(*open));
+  open->span != nullptr ? open->span->stop_scans(clauses.stops)
+                        : open->state->stop_scans(clauses.stops);
   Status status =
       open->span != nullptr ? open->span->commit() : open->state->join(&call.store.transaction());
   if (status.is(StatusCode::kConflict)) ++state->counters.transaction_conflicts;
@@ -258,7 +294,7 @@ void add(ServerState* state) {
        {"ash.begin", -1, kInteractive | kNoTransaction | kLoopThread | kOnNode | kBegins,
         "@fast @transaction", kNoKeys, std::bind_front(begin, state),
         "Starts a serializable transaction."},
-       {"ash.commit", 1, kOwnCommit, "@transaction", kNoKeys, std::bind_front(commit, state),
+       {"ash.commit", -1, kOwnCommit, "@transaction", kNoKeys, std::bind_front(commit, state),
         "Commits the transaction, or fails with TXCONFLICT."},
        {"ash.savepoint", 2, kInteractive, "@fast @transaction", kNoKeys, savepoint,
         "Names the transaction's writes so far."},
