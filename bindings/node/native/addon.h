@@ -70,7 +70,7 @@ struct Call {
 
   Addon& addon;
   Js js;
-  std::array<napi_value, 6> arguments;
+  std::array<napi_value, 7> arguments;
 };
 
 struct Export {

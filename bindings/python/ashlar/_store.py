@@ -3,10 +3,12 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Any, Final, Generic, TypeVar, cast, overload
 
-from ._errors import WrongTypeError
+from ._errors import (InvalidArgumentError, NoSpaceError, ReadOnlyError, TooLargeError,
+                      WrongTypeError)
 from ._native import Cursor, Handle
 from ._types import Durability, Duration, Key
 
@@ -57,6 +59,8 @@ class Store(Handle[K, V]):
     """An ordered mapping: of str to JSON values, or in a raw view of bytes to bytes."""
 
     __slots__ = ()
+
+    _swaps_before_reading = True  # it spares compare_and_set a round trip
 
     def _raw_view(self) -> Store[bytes, bytes]:
         view: Store[bytes, bytes] = Store()
@@ -163,9 +167,16 @@ class Store(Handle[K, V]):
     def compare_and_set(self, key: Key, expected: V | Missing, desired: V | Missing, *,
                         ttl: Duration | None = None) -> bool:
         """Store `desired` if the value equals `expected`. MISSING stands for an absent key."""
-        wanted = (MISSING if expected is MISSING
-                  else self._decode(key, self._encode(expected), False))
+        text = None if expected is MISSING else self._encode(expected)
+        wanted = MISSING if text is None else self._decode(key, text, False)
         replacement = None if desired is MISSING else self._encode(desired)
+        if self._swaps_before_reading:
+            # A refused write is an error only if the value is equal.
+            with suppress(InvalidArgumentError, NoSpaceError, ReadOnlyError, TooLargeError):
+                if self._compare_and_set(key, text, replacement, ttl):
+                    return True
+                if text is None:
+                    return False
         while True:
             # Equal values can differ as text, in white space or in the order of members.
             stored, value = self._read(key, uses_hook=False)

@@ -24,6 +24,7 @@ class Transaction(Documents):
     """
 
     _was_bypassed = False
+    _swaps_before_reading = False  # a comparison that fails must not count as a write
 
     # The default argument outlives the module's globals. At exit the extension module warns.
     def __del__(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:

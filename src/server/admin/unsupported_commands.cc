@@ -30,7 +30,7 @@ constexpr std::string_view kNewerCommands =
     "armset arnext arop arring arscan arseek arset client|capa client|import-source clusterscan "
     "cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations cluster|migrateslots "
     "cluster|migration cluster|slot-stats cluster|syncslots commandlog|get commandlog|len "
-    "commandlog|reset delex delifeq digest hotkeys|get hotkeys|reset hotkeys|start hotkeys|stop "
+    "commandlog|reset delex digest hotkeys|get hotkeys|reset hotkeys|start hotkeys|stop "
     "increx msetex script|show trimslots vadd vcard vdim vemb vgetattr vinfo vismember vlinks "
     "vrandmember vrange vrem vsetattr vsim xackdel xcfgset xdelex xidmprecord xnack";
 
