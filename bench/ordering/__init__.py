@@ -1,0 +1,1 @@
+"""The order-entry workload of bench/orders, derived from TPC-C."""
