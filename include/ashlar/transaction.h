@@ -164,8 +164,8 @@ class Transaction {
   // Undoes the writes since; the savepoint stays. kNotFound for no such name. Reads stay read.
   Status rollback_to(std::string_view name);
 
-  // For one from Database::begin_attempt() whose body has failed: sends its queued writes. After
-  // kConflict, run the body again, since its error may follow from a write that has failed.
+  // For one from Database::begin_attempt() whose body has failed or rolled back: sends its
+  // queued writes. kConflict if one of them has failed, in which case the body must run again.
   Status confirm_writes();
 
   // Ends the transaction.

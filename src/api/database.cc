@@ -102,7 +102,8 @@ auto begin_checked(const Database& database, const TransactionOptions& options,
   return begun;
 }
 
-// The body's error may follow from a queued write that has failed, which makes it a conflict.
+// The body's error or rollback may follow from a queued write that has failed, which makes it a
+// conflict.
 Status run_body(Transaction& transaction, const std::function<Status(Transaction&)>& body) {
   Status done;
   try {
@@ -111,7 +112,7 @@ Status run_body(Transaction& transaction, const std::function<Status(Transaction
     if (Status sent = transaction.confirm_writes(); sent.is(StatusCode::kConflict)) return sent;
     throw;
   }
-  if (done.ok() || done.is(StatusCode::kConflict)) return done;
+  if ((done.ok() && transaction.is_open()) || done.is(StatusCode::kConflict)) return done;
   Status sent = transaction.confirm_writes();
   return sent.is(StatusCode::kConflict) ? sent : done;
 }

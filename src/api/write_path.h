@@ -78,33 +78,36 @@ class WritePath {
     const std::function<Status(Transaction&)> change = [&](Transaction& transaction) {
       return status_of(outcome.emplace(body(transaction)));
     };
-    ASHLAR_TRY(run_states(options, owner, [&](const std::shared_ptr<TransactionState>& state) {
-      state->allow_rebase();
-      ASHLAR_TRY(rpc::change_key(*state, key, change));
-      return state->commit();
-    }));
+    ASHLAR_TRY(run_states(Isolation::kSerializable, options, owner,
+                          [&](const std::shared_ptr<TransactionState>& state) {
+                            state->allow_rebase();
+                            ASHLAR_TRY(rpc::change_key(*state, key, change));
+                            return state->commit();
+                          }));
     return *std::move(outcome);
   }
 
   // Runs body(Transaction&) in a transaction, again until it meets no other.
   template <typename Body>
   Status run_transaction(const WriteOptions& options, const char* owner, const Body& body) const {
-    return run_states(options, owner, [&](std::shared_ptr<TransactionState> state) {
-      Transaction transaction(std::move(state));
-      ASHLAR_TRY(body(transaction));
-      return transaction.commit();
-    });
+    return run_states(Isolation::kSnapshot, options, owner,
+                      [&](std::shared_ptr<TransactionState> state) {
+                        Transaction transaction(std::move(state));
+                        ASHLAR_TRY(body(transaction));
+                        return transaction.commit();
+                      });
   }
 
  private:
   template <typename Run>
-  Status run_states(const WriteOptions& options, const char* owner, const Run& run) const {
+  Status run_states(Isolation isolation, const WriteOptions& options, const char* owner,
+                    const Run& run) const {
     ASHLAR_TRY(engine_.check_process());
     for (BackOff back_off(engine_);; back_off.pause()) {
       auto state = std::make_shared<TransactionState>(
           engine_,
           TransactionOptions{
-              .isolation = Isolation::kSnapshot, .durability = options.durability, .owner = owner},
+              .isolation = isolation, .durability = options.durability, .owner = owner},
           &indexes_);
       state->set_validates_expiry(true);
       Status done = run(std::move(state));

@@ -1,5 +1,6 @@
 #include "connect/channel.h"
 
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 
@@ -97,6 +98,11 @@ Result<std::string_view> Channel::receive() {
   begin_ += kLengthBytes;
   ASHLAR_TRY(fill(bytes));
   return std::string_view(input_).substr(std::exchange(begin_, begin_ + bytes), bytes);
+}
+
+bool Channel::has_peer_closed() const {
+  pollfd socket{descriptor(), 0, 0};  // a hang-up is reported in any case
+  return ::poll(&socket, 1, 0) > 0;
 }
 
 void Channel::trim() {

@@ -33,6 +33,7 @@ class Channel {
   Status send();
   // The message is valid until the next receive() or trim().
   Result<std::string_view> receive();
+  bool has_peer_closed() const;
   // Frees the memory of a large message.
   void trim();
 

@@ -167,7 +167,8 @@ class GuestTransaction final : public rpc::Delegate {
                     .transaction = &options};
     const auto turn = turn_after(attempt.conflicts);
     validates_reads_ = remote::validates_reads(options);
-    if (attempt.may_queue && link_->takes_queues() && turn.count() == 0) {
+    if (attempt.may_queue && turn.count() == 0 && link_->takes_queues() &&
+        link_->has_idle_channel()) {
       queue_ = std::make_shared<RequestQueue>(link_, link_->new_object());
       queue_->push(call);
       return {};
@@ -193,12 +194,12 @@ class GuestTransaction final : public rpc::Delegate {
       slots_.give_back(slot_);
       return answer_of(failure);
     }
+    if (call.method == Method::kConfirm && !queue_->has_writes()) return Answer();
     ASHLAR_TRY(failure);
     has_written_ = has_written_ || is_write(call.method);
-    if (call.is_queued) queue_->push(call);
-    if (call.is_queued || (call.method == Method::kConfirm && !queue_->has_writes()))
-      return Answer();
-    return answer_in(or_lost(code_of_loss_, queue_->exchange(call)));
+    if (!call.is_queued) return answer_in(or_lost(code_of_loss_, queue_->exchange(call)));
+    queue_->push(call);
+    return Answer();
   }
 
   rpc::Scan scan(const Call& call) override {

@@ -62,6 +62,11 @@ void HolderLink::EndUse::operator()(Channel* channel) const {
   link->changed_.notify_one();
 }
 
+bool HolderLink::has_idle_channel() {
+  const Locked lock(mutex_);
+  return !idle_.empty() && !idle_.back()->has_peer_closed();
+}
+
 HolderLink::Lease HolderLink::take_idle() {
   const Locked lock(mutex_);
   if (idle_.empty()) return {nullptr, {this}};

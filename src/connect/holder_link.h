@@ -38,6 +38,8 @@ class HolderLink {
   // Whether the holder takes queued requests, as far as that is known.
   bool takes_queues() const { return takes_queues_; }
   void note_takes_queues() { takes_queues_ = true; }
+  // Whether a connection is ready that the holder has not closed.
+  bool has_idle_channel();
   // For an object that a queued request opens. The holder's own numbers are lower.
   uint64_t new_object() { return ++last_object_; }
   // Where a closing holder leaves the rest of that cursor.

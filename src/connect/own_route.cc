@@ -62,6 +62,7 @@ class OwnTransaction final : public rpc::TransactionDelegate {
       if (is_open_here()) std::exchange(*held_, nullptr)->object.rollback();
       return Answer();
     }
+    if (call.method == Method::kConfirm) return Answer();
     ASHLAR_TRY(check());
     if (call.method != Method::kCommit) return execute(held_->object, call);
     return answer_of(std::exchange(*held_, nullptr)->object.commit());

@@ -83,14 +83,16 @@ Result<Reply> RequestQueue::exchange(const Call& call, uint64_t scan) {
   {
     const Locked lock(mutex_);
     must_arrive = !std::exchange(is_in_holder_, true) || has_writes_;
-    has_writes_ = false;
     if (must_arrive)
       failure_ = Status::out_of_memory("queued writes were not sent");  // if it throws
   }
   Result<Reply> reply = link_->exchange(
       {.object = object_, .call = call, .queued = requests, .scan = scan}, progress_of(call));
+  if (must_arrive && reply.ok() && reply->done == 0 && call.method != Method::kCommit)
+    reply = remote::unreachable("the folder's holder has not run the queued calls");
   if (must_arrive && !reply.ok()) remote::note_queue_failure();
   const Locked lock(mutex_);
+  has_writes_ = has_writes_ && !reply.ok();
   if (must_arrive || !is_scan(call.method)) failure_ = reply.status();
   if (call.method == Method::kCommit && reply.ok()) is_in_holder_ = false;
   return reply;

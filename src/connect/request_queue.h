@@ -22,6 +22,7 @@ class RequestQueue {
   // Of the connection, or of a queued call [QUEUE-1]. The holder may or may not have run that call,
   // so nothing must be committed.
   Status failure() const;
+  // Whether writes wait, or have failed.
   bool has_writes() const;
 
   void push(const Call& call);

@@ -292,8 +292,9 @@ Reply Session::serve(const Request& request, const Progress& progress) {
   }
   if (request.call.method == Method::kCommit) release(request.object);
   Result<Answer> answer = run(request, object, progress);
-  if (!answer.ok()) return {.status = std::move(answer).status()};
-  return {.answer = *std::move(answer)};
+  const uint64_t done = request.queued.empty() ? 0 : 1;
+  if (!answer.ok()) return {.status = std::move(answer).status(), .done = done};
+  return {.answer = *std::move(answer), .done = done};
 }
 
 Result<Answer> execute_on_holder(Database& database, ReceiptStore& receipts, const Call& call) {

@@ -50,7 +50,7 @@ struct Reply {
   Kind kind = Kind::kAnswer;
   Status status{};
   rpc::Answer answer{};
-  uint64_t done = 0;  // with kProgress
+  uint64_t done = 0;  // with kProgress; with kAnswer, 1 if Request::queued has run
   uint64_t total = 0;
 };
 

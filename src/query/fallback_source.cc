@@ -134,7 +134,7 @@ class FallbackSource : public RowSource {
 
   Result<bool> next(Row* row) override {
     if (inner_) {
-      remainder_->set_consumed(std::nullopt);  // the end, or an error, depends on all of it
+      note_consumed(std::nullopt);  // the end, or an error, depends on all of it
       return node_.access != nullptr ? next_entry(row) : next_document(row);
     }
     ASHLAR_TRY_ASSIGN(const bool found, source_->next(row));
@@ -236,12 +236,21 @@ class FallbackSource : public RowSource {
     }
   }
 
+  // Only a transaction's validation looks at it.
+  void note_consumed(std::optional<std::string> position) const {
+    if (const TransactionState* const transaction = context_.moment.recorder()) {
+      transaction->record_when_used([remainder = remainder_, position = std::move(position)] {
+        remainder->set_consumed(position);
+      });
+    }
+  }
+
   Result<bool> next_entry(Row* row) {
     if (!sorter_->valid()) return false;
     row->begin(sorter_->record().key, sorter_->record().payload);
     std::string place = sorter_->record().order;
     ASHLAR_TRY(sorter_->next());
-    remainder_->set_consumed(std::move(place));
+    note_consumed(std::move(place));
     return true;
   }
 
@@ -250,7 +259,7 @@ class FallbackSource : public RowSource {
       ASHLAR_TRY_ASSIGN(const bool found, source_->next(row));
       if (!found) return false;
       if (row->key <= last_position_) continue;
-      remainder_->set_consumed(row->key);
+      note_consumed(row->key);
       return true;
     }
   }

@@ -77,6 +77,7 @@ class RemoteTransaction final : public rpc::TransactionDelegate,
   const std::chrono::milliseconds age_limit_;
   const std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();
   bool is_open_ = true;
+  Status confirmed_;  // the outcome of the writes that were queued at the rollback
   std::vector<std::weak_ptr<UnreadRange>> ranges_;
   std::vector<std::weak_ptr<OpenQuery>> queries_;
 };
@@ -151,8 +152,9 @@ Status RemoteTransaction::check(const Call& call) const {
 void RemoteTransaction::roll_back() {
   if (!std::exchange(is_open_, false)) return;
   best_effort([this] {
-    if (counterpart_.check_process().ok())
-      (void)counterpart_->perform({.method = Method::kRollback});
+    if (!counterpart_.check_process().ok()) return;
+    if (queue_ != nullptr) confirmed_ = counterpart_->perform({.method = Method::kConfirm});
+    (void)counterpart_->perform({.method = Method::kRollback});
   });
 }
 
@@ -172,7 +174,8 @@ Result<Answer> RemoteTransaction::run(const Call& call) {
     roll_back();
     return Answer();
   }
-  if (call.method == Method::kConfirm && queue_ == nullptr) return Answer();
+  if (call.method == Method::kConfirm && (queue_ == nullptr || !is_open_))
+    return answer_of(confirmed_);
   if (Status refusal = check(call); !refusal.ok()) {
     if (call.method == Method::kCommit) roll_back();
     return refusal;

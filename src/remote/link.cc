@@ -235,6 +235,11 @@ Result<std::vector<Reply>> Link::exchange(std::vector<Request> requests, Scope s
   ASHLAR_TRY(without_effect(prepare(&requests)));
   const bool is_inside = transaction_ && scope == Scope::kTransaction;
   if (is_inside && is_queuing_ && can_queue(requests)) {
+    // Times to live count from ASH.BEGIN.
+    const auto has_ttl = [](const Request& set) {
+      return set.words.size() == 5 && set.words[3] == "PX";
+    };
+    if (std::ranges::any_of(requests, has_ttl)) ASHLAR_TRY(begin_late(*transaction_));
     transaction_->has_written = transaction_->has_written || has_write(requests);
     std::ranges::move(requests, std::back_inserter(transaction_->queue));
     return std::vector<Reply>(requests.size(), {Reply::Kind::kInteger, 1, {}, {}});
@@ -285,7 +290,7 @@ std::optional<Result<Reply>> Link::try_shortcut(Request request) {
   using enum StatusCode;
   const StatusCode code = reply.status().code();
   if (code != kUnsupported && code != kInvalidArgument && code != kWrongType && code != kTooLarge &&
-      code != kReadOnly && code != kNoSpace)
+      code != kReadOnly && code != kNoSpace && (code != kBusy || WaitLimit::left().count() <= 0))
     return reply;
   if (refuses_command(reply.status())) refused_shortcuts_.insert(std::move(command));
   return std::nullopt;
@@ -374,9 +379,13 @@ Status Link::check_late_begin(OpenTransaction& open, const Result<Reply>& reply)
   return lose(open, is_final ? status.code() : StatusCode::kConflict, status.message());
 }
 
+Status Link::begin_late(OpenTransaction& open) {
+  return open.has_begun ? Status() : check_late_begin(open, send_begin(open.preamble.front()));
+}
+
 // [QUEUE-1]
 Status Link::receive_queued(OpenTransaction& open) {
-  for (const Request& request : std::exchange(open.queue, {})) {
+  for (const Request& request : open.queue) {
     ASHLAR_TRY_ASSIGN(const Reply reply, pinned_->receive(request.is_slow));
     if (!client::is_error(reply)) continue;
     const Status status = status_of(reply);
@@ -385,6 +394,7 @@ Status Link::receive_queued(OpenTransaction& open) {
     if (!status.is(StatusCode::kConflict)) note_queue_failure();
     return lose(open, StatusCode::kConflict, status.message());
   }
+  open.queue.clear();
   return {};
 }
 
@@ -400,7 +410,7 @@ Result<std::vector<Reply>> Link::send_after_queue(OpenTransaction& open,
     ASHLAR_TRY(check_late_begin(open, begun));
     return receive(requests);
   }
-  if (!open.has_begun) ASHLAR_TRY(check_late_begin(open, send_begin(open.preamble.front())));
+  ASHLAR_TRY(begin_late(open));
   post(open.queue);
   post(requests);
   ASHLAR_TRY(receive_queued(open));
@@ -574,7 +584,9 @@ Status Link::begin_attempt(const rpc::Attempt& attempt, const TransactionOptions
 
 Status Link::send_queue() {
   if (!transaction_) return no_open_transaction();
-  return transaction_->queue.empty() ? transaction_->failure : run_in(*transaction_, {}).status();
+  if (transaction_->queue.empty()) return {};
+  // The queue stays if one of its writes has failed, or may have.
+  return run_in(*transaction_, {}).status();
 }
 
 Status Link::commit(Words clauses) {
@@ -586,8 +598,7 @@ Status Link::commit(Words clauses) {
 Status Link::send_commit(Words clauses) {
   if (!transaction_) return no_open_transaction();
   OpenTransaction& open = *transaction_;
-  if (!open.has_begun && !open.queue.empty())
-    (void)check_late_begin(open, send_begin(open.preamble.front()));
+  if (!open.queue.empty()) (void)begin_late(open);
   // A server that lacks REBASE lacks IFOK too.
   if (!open.rebases) (void)send_queue();
   OpenTransaction ended = *std::exchange(transaction_, std::nullopt);

@@ -102,6 +102,7 @@ class Link {
   // If the attempt may queue, ASH.BEGIN can wait for the first request too.
   Status begin_attempt(const rpc::Attempt& attempt, const TransactionOptions& options);
   bool rebases() const { return transaction_ && transaction_->rebases; }
+  // Ok if nothing was queued.
   Status send_queue();
   Status commit(Words clauses = {});
   Status rollback();
@@ -148,6 +149,7 @@ class Link {
   Result<std::vector<Reply>> receive(std::span<const Request> requests);
   Result<std::vector<Reply>> send_pinned(std::span<const Request> requests);
   Status check_late_begin(OpenTransaction& open, const Result<Reply>& reply);
+  Status begin_late(OpenTransaction& open);
   Status receive_queued(OpenTransaction& open);
   Result<std::vector<Reply>> send_after_queue(OpenTransaction& open,
                                               std::span<const Request> requests);

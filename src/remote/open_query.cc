@@ -80,10 +80,16 @@ Status OpenQuery::pass_row() {
   return rows_->status();
 }
 
-// Such writes may also have made other documents match.
-Status OpenQuery::reopen_after_unknown_writes() {
-  if (order_ != Order::kByKey || rows_left_ == 0 || !has_unknown_writes_) return {};
-  options_.after = position_.to_text();
+// Unknown writes may have made other documents match. In the order of an index, so may any write
+// ahead. A server has no token for the current row, and shows such documents only on later pages.
+Status OpenQuery::reopen_after_writes() {
+  const bool is_outdated = order_ == Order::kByKey
+                               ? has_unknown_writes_
+                               : order_ == Order::kByIndex &&
+                                     (has_unknown_writes_ || !written_.empty()) &&
+                                     dynamic_cast<PagedCursor*>(rows_.get()) == nullptr;
+  if (!is_outdated || rows_left_ == 0) return {};
+  options_.after = resume_token();
   options_.skip = rows_passed_ = 0;
   ASHLAR_TRY_ASSIGN(rows_, find(prefix_, options_));
   has_used_row_ = has_unknown_writes_ = false;
@@ -92,7 +98,7 @@ Status OpenQuery::reopen_after_unknown_writes() {
 }
 
 Status OpenQuery::advance() {
-  ASHLAR_TRY(reopen_after_unknown_writes());
+  ASHLAR_TRY(reopen_after_writes());
   while (!valid_ && rows_left_ > 0) {
     if (has_used_row_) ASHLAR_TRY(pass_row());
     has_used_row_ = order_ != Order::kByKey || written_.empty() ||

@@ -41,7 +41,7 @@ class OpenQuery final : public DocumentCursor {
   void note_written(std::string_view key);
   rpc::Scan find(std::string_view prefix, const QueryOptions& options) const;
   Status pass_row();
-  Status reopen_after_unknown_writes();
+  Status reopen_after_writes();
   Status advance();
   Status read_again(const std::string& key);
   void show(const Entry& entry);

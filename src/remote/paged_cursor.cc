@@ -29,7 +29,7 @@ PagedCursor::PagedCursor(PageFetcher fetcher, PagedQuery query)
       rows_left_(std::min(query_.limit, kLargestCount) + rows_to_drop_),
       next_token_(query_.after),
       page_{.end_token = query_.after} {
-  if (query_.paging.is_cautious && query_.limit > 1 && !query_.paging.used->is_server_older)
+  if (query_.paging.is_cautious && query_.limit > 1 && !query_.paging.used->is_scan_refused)
     scan_ = ++query_.paging.used->last_scan;
   next();
 }
@@ -133,7 +133,7 @@ Status PagedCursor::fetch() {
   uint64_t rows = rows_to_request();
   Result<Reply> reply = request_page(next_token_, rows);
   if (scan_ != 0 && reply.status().message().find("'SCAN'") != std::string_view::npos) {
-    query_.paging.used->is_server_older = true;
+    query_.paging.used->is_scan_refused = true;
     scan_ = 0;
     return fetch();
   }

@@ -59,7 +59,7 @@ class ServerTransaction final : public rpc::Delegate,
         paging_{link->takes_snapshots(), validates_reads(options), link->is_gateway(),
                 validates_reads(options) ? std::make_shared<UsedRows>() : nullptr},
         link_(std::move(link)) {
-    if (paging_.used != nullptr) paging_.used->is_server_older = link_->is_server_older();
+    if (paging_.used != nullptr) paging_.used->is_scan_refused = link_->is_server_older();
   }
   ~ServerTransaction() override {
     // Dropping the connection rolls back too, so a silent server is not worth a long wait.

@@ -16,7 +16,9 @@ struct DelegateOwner {
 // Stands in for the state of a Transaction that was moved from.
 class MovedTransaction final : public TransactionDelegate {
  public:
-  Result<Answer> run(const Call& /*call*/) override { return refusal(); }
+  Result<Answer> run(const Call& call) override {
+    return answer_of(call.method == Method::kConfirm ? Status() : refusal());
+  }
   Scan scan(const Call& /*call*/) override { return refusal(); }
   bool is_open() const override { return false; }
 

@@ -14,6 +14,10 @@ Status ExpiringReads::check_named(uint64_t now_ms) const {
   return named_.deadline_ms() <= now_ms ? expiry_conflict(named_key_) : Status();
 }
 
+bool ExpiringReads::has_spare_room() const {
+  return bytes_ <= kMaximumRowBytes / 2;
+}
+
 void ExpiringReads::note_row(uint64_t scan, std::string_view key) {
   if (!wants_rows() || bytes_ >= kMaximumRowBytes) return;
   if (prefetch_ != nullptr && prefetch_->withholds())
@@ -33,7 +37,7 @@ void ExpiringReads::set_whole(uint64_t scan, bool is_whole) {
   found->second.is_whole = is_whole;
   ++changes_;
   // Whole scans leave half of the room to partial ones.
-  if (is_whole && bytes_ > kMaximumRowBytes / 2) close_scan(scan);
+  if (is_whole && !has_spare_room()) close_scan(scan);
 }
 
 void ExpiringReads::close_scan(uint64_t scan) {
@@ -48,10 +52,9 @@ void ExpiringReads::stop_scans(const ScanStops& stops) {
   for (auto& [number, scan] : scans_) {
     const auto stop = stops.find(number);
     if (stop == stops.end()) continue;
-    std::erase_if(scan.keys,
-                  [&](const std::string& key) { return !stop->second.has_reached(key); });
+    const auto is_unused = [&](const std::string& key) { return !stop->second.has_reached(key); };
+    if (std::erase_if(scan.keys, is_unused) > 0 || scan.is_whole) ++changes_;
     scan.is_whole = false;
-    ++changes_;
   }
 }
 

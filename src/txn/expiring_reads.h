@@ -59,6 +59,8 @@ class ExpiringReads {
   // Any other number names a scan too, such as a hash of its arguments.
   uint64_t new_scan(uint64_t limit) { return limit < INT64_MAX ? kLimitedScan : ++last_scan_; }
   bool wants_rows() const { return is_enabled_ && (seen_ == nullptr || seen_->exists()); }
+  // Whether rows may be recorded that might not count in the end.
+  bool has_spare_room() const;
   void note_row(uint64_t scan, std::string_view key);
   // A whole scan can become partial again, if its reader has not taken all rows.
   void set_whole(uint64_t scan, bool is_whole);

@@ -93,6 +93,11 @@ ReadRange* ReadSet::add_range(std::size_t bound_bytes) {
   return prefetch_ != nullptr ? prefetch_->stand_in_for(range) : range;
 }
 
+void ReadSet::record_when_used(std::function<void()> record) const {
+  prefetch_ != nullptr && prefetch_->withholds() ? prefetch_->withhold(std::move(record))
+                                                 : record();
+}
+
 void ReadSet::stop_scans(const ScanStops& stops) {
   for (const auto& range : ranges_) {
     const auto stop = stops.find(range->scan);

@@ -56,6 +56,7 @@ class ReadSet {
   ReadRange* add_range(std::size_t bound_bytes = 0);
   // See TransactionState.
   void record_through(PrefetchedReads* prefetch) { prefetch_ = prefetch; }
+  void record_when_used(std::function<void()> record) const;
   void stop_scans(const ScanStops& stops);
   // For the ranges that are added from now on.
   void set_filter(std::shared_ptr<RangeFilter> filter) { filter_ = std::move(filter); }

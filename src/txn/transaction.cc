@@ -336,7 +336,7 @@ Status Transaction::rollback_to(std::string_view name) {
   return state_->rollback_to(name);
 }
 Status Transaction::confirm_writes() {
-  if (state_ != nullptr || !is_open()) return {};
+  if (state_ != nullptr) return {};
   return rpc::delegate_of(state_)->perform({.method = Method::kConfirm});
 }
 Status Transaction::commit() {

@@ -12,14 +12,8 @@ namespace {
 
 // Each may run under the commit lock. Further changes are validated as reads and writes are.
 constexpr std::size_t kMaximumRebasableChanges = 256;
-constexpr std::size_t kTrackedKeyBytes = std::size_t{1} << 20;
 
 }  // namespace
-
-void TransactionState::allow_rebase() {
-  may_rebase_ = !options_.read_only;
-  if (options_.isolation == Isolation::kSnapshot) reads_.limit_keys(kTrackedKeyBytes);
-}
 
 Result<uint64_t> TransactionState::expiry_of(std::chrono::milliseconds ttl) const {
   // The engine may commit in order to correct its clock.
@@ -43,7 +37,12 @@ Status TransactionState::change_key(std::string_view key, const std::function<St
   const auto forget_key = [](TransactionState* state) { state->changing_key_ = {}; };
   const std::unique_ptr<TransactionState, decltype(forget_key)> changing(this);
   changing_key_ = key;
+  has_read_changing_key_ = own != nullptr;
   Status status = change();
+  if (!has_read_changing_key_) {  // a blind write conflicts with nothing
+    rebasable_.pop_back();
+    return status;
+  }
   rebasable_.back().end = writes_.size();
   rebasable_.back().is_pinned = follows_pinned || !status.ok();
   return status;
@@ -73,8 +72,8 @@ Status TransactionState::find_outdated(const std::function<Status(std::string_vi
     const bool is_pinned = std::ranges::any_of(rebasable_, [&](const Rebasable& each) {
       return each.is_pinned && each.key == change.key;
     });
-    if (!status.is(StatusCode::kConflict) || (is_pinned && records_reads())) return status;
-    change.is_outdated = !is_pinned;
+    if (!status.is(StatusCode::kConflict) || is_pinned) return status;
+    change.is_outdated = true;
   }
   return {};
 }

@@ -108,7 +108,7 @@ bool TransactionState::records_reads() const {
 
 void TransactionState::record_range(std::string_view from, std::string_view to,
                                     const std::shared_ptr<RangeFilter>& filter) {
-  if (!tracks_reads()) return;
+  if (!records_reads()) return;
   const auto add = [&](const StoredRange& part) {
     *reads_.add_range(part.from.size() + part.to.size()) = {part.from, part.to, true, filter};
   };
@@ -220,7 +220,11 @@ bool TransactionState::has_written(std::string_view key, const WriteSet::Write**
   const Status sought = engine_.find(key, &*snapshot_, &found, hold_.clock_ms);
   const bool unrecorded =
       ASHLAR_MUTANT("absent-keys-not-validated") && sought.is(StatusCode::kNotFound);
-  if (tracks_reads() && !unrecorded && key != changing_key_) reads_.add_key(key);
+  if (key == changing_key_) {
+    has_read_changing_key_ = true;
+  } else if (records_reads() && !unrecorded) {
+    reads_.add_key(key);
+  }
   if (validates_expiry_) first_expiry_.note(found.expires_at_ms);
   expiring_reads_.note_named(key, found.expires_at_ms);
   ASHLAR_TRY(young());
@@ -262,7 +266,7 @@ Status TransactionState::get_many(std::span<const std::string_view> keys, const 
       indexes.push_back(i);
     }
   }
-  if (tracks_reads()) {
+  if (records_reads()) {
     for (std::string_view key : unwritten) reads_.add_key(key);
   }
   const auto hand_out = [&](std::size_t i, const std::string_view* value, uint64_t expiry) {
@@ -336,7 +340,7 @@ std::unique_ptr<Cursor> TransactionState::new_stored_cursor(std::unique_ptr<User
     return is_open() ? open_base(rest) : nullptr;
   };
   ReadRange* const read =
-      tracks_reads() ? reads_.add_range(bounds.from.size() + bounds.to.size()) : nullptr;
+      records_reads() ? reads_.add_range(bounds.from.size() + bounds.to.size()) : nullptr;
   if (read != nullptr) read->scan = bounds.scan;
   return std::make_unique<TransactionCursor>(std::move(base), std::move(open_rest), &writes_, read,
                                              validates_expiry_ ? &first_expiry_ : nullptr,
@@ -423,7 +427,6 @@ Status TransactionState::validate_after(TransactionState* group) {
   };
   if (options_.isolation == Isolation::kSerializable) return reads_.validate(earlier, passes);
   for (const WriteSet::Write& write : writes_.journal()) {
-    if (is_outdated(write)) continue;
     ASHLAR_TRY(write.kind == EntryKind::kDeleteRange
                    ? check_range_unwritten(earlier, write.key, write.value)
                    : check_unwritten(earlier, write.key));
@@ -547,7 +550,6 @@ Result<std::vector<TransactionState::Extension>> TransactionState::find_extensio
 Status TransactionState::validate_writes(const LatestState& latest, SequenceNumber since) const {
   if (ASHLAR_MUTANT("writes-not-validated") || !latest.has_commits_since(since)) return {};
   for (const WriteSet::Write& write : writes_.journal()) {
-    if (is_outdated(write)) continue;
     ASHLAR_TRY(write.kind == EntryKind::kDeleteRange
                    ? check_range_unchanged(latest, write.key, write.value, since)
                    : check_unchanged(latest, write.key, hash_key(write.key), since));

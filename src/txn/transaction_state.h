@@ -74,8 +74,8 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   // [TXN-9] Reads and writes one key, with whatever is written along. It may run under the commit
   // lock, and must tell its caller nothing about the key except that it has succeeded.
   using KeyChange = std::function<Status(TransactionState& state)>;
-  // Call it before the first read.
-  void allow_rebase();
+  // It has no effect under snapshot isolation, where two writes of a key must conflict.
+  void allow_rebase() { may_rebase_ = records_reads(); }
   // Calls change() now. After allow_rebase(), the commit may call `again` in its place.
   Status change_key(std::string_view key, const std::function<Status()>& change, KeyChange again);
   // As Engine::expiry_of(), but a KeyChange may call it.
@@ -85,6 +85,10 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   void record_through(PrefetchedReads* prefetch) {
     reads_.record_through(prefetch);
     expiring_reads_.record_through(prefetch);
+  }
+  // Calls record() now, or once the reader of a prefetching cursor has come so far.
+  void record_when_used(std::function<void()> record) const {
+    reads_.record_when_used(std::move(record));
   }
   // Takes back the reads of the rows that the readers of these scans have not reached.
   void stop_scans(const ScanStops& stops) {
@@ -257,8 +261,6 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
     bool is_pinned = true;  // it has failed or was undone, or its writes were read
     bool is_outdated = false;
   };
-  // Snapshot isolation validates no reads, but a rebase has to know them.
-  bool tracks_reads() const { return records_reads() || (may_rebase_ && !is_recording_paused_); }
   bool has_rebasable(std::string_view key) const;
   void pin_changes(std::size_t first_write, std::size_t end);
   void note_own_read(std::string_view key);
@@ -295,6 +297,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   std::vector<Rebasable> rebasable_;
   std::string_view changing_key_;              // during change_key()
   std::unique_ptr<TransactionState> rebased_;  // has bytes of the commit
+  bool has_read_changing_key_ = false;
   bool may_rebase_ = false;
   bool is_committing_ = false;  // pass() is for its own commit, not for a group's
   bool has_commit_lock_ = false;

@@ -54,6 +54,7 @@ class Transaction extends Store {
 
   #handle;
   #settings;
+  #mayQueue;
   #pendingWrites = new Set();
   #unseenWrites; // those that were pending when the commit began, or have been called since
   #commits = false;
@@ -74,6 +75,7 @@ class Transaction extends Store {
     super({ implicitSnapshots: false, additionalMethods: Transaction.#METHODS },
       { keyEncoding: db.keyEncoding(), valueEncoding: db.valueEncoding() });
     this.#settings = settings;
+    this.#mayQueue = conflicts >= 0 && !isLast;
     this[kDatabase] = db;
     this[kWatch] = new TransactionWatch(db[kWatch], given);
   }
@@ -130,10 +132,10 @@ class Transaction extends Store {
     }
   }
 
-  // A body's error may follow from a queued write that has failed. That is a conflict.
+  // A body's error or rollback may follow from a queued write that has failed. That is a conflict.
   async [kCheckQueuedWrites]() {
     try {
-      if (this.status === "open") await native.confirmWrites(this.#handle);
+      if (this.#mayQueue && this.status === "open") await native.confirmWrites(this.#handle);
     } catch (error) {
       if (error?.code === "ASHLAR_CONFLICT") throw error;
     }
@@ -151,7 +153,7 @@ class Transaction extends Store {
 
   rollback() {
     this[kEndedByCaller] = true;
-    return this.close();
+    return this.#mayQueue ? this[kCheckQueuedWrites]().finally(() => this.close()) : this.close();
   }
 
   savepoint(name) {

@@ -214,6 +214,7 @@ class Database(Documents):
         transaction = Transaction()
         transaction._begin(self, isolation, read_only, durability, timeout, False, conflicts,
                            is_last)
+        transaction._may_queue = conflicts >= 0 and not is_last
         if not read_only:
             self._router.watch(transaction)
         return transaction

@@ -175,7 +175,7 @@ class Store(Handle[K, V]):
             with suppress(InvalidArgumentError, NoSpaceError, ReadOnlyError, TooLargeError):
                 if self._compare_and_set(key, text, replacement, ttl):
                     return True
-                if text is None:
+                if text is None or isinstance(wanted, bytes):
                     return False
         while True:
             # Equal values can differ as text, in white space or in the order of members.

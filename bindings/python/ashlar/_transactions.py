@@ -24,6 +24,7 @@ class Transaction(Documents):
     """
 
     _was_bypassed = False
+    _may_queue = False
     _swaps_before_reading = False  # a comparison that fails must not count as a write
 
     # The default argument outlives the module's globals. At exit the extension module warns.
@@ -44,7 +45,10 @@ class Transaction(Documents):
 
     def rollback(self) -> None:
         """End the transaction without writing. Does nothing if it has ended."""
-        self._finish(False)
+        try:
+            self._check_queued_writes(None)
+        finally:
+            self._finish(False)
 
     def savepoint(self, name: str) -> None:
         self._savepoint(name)
@@ -53,10 +57,10 @@ class Transaction(Documents):
         """Undo the writes since the savepoint."""
         self._rollback_to(name)
 
-    def _check_queued_writes(self, error: Exception) -> None:
-        """Raise ConflictError if the body's `error` may follow from a write that has failed."""
+    def _check_queued_writes(self, error: Exception | None) -> None:
+        """Raise ConflictError if a write has failed that a body of transact() took for done."""
         try:
-            if not isinstance(error, ConflictError):
+            if self._may_queue and not isinstance(error, ConflictError):
                 self._confirm_writes()
         except ConflictError:
             raise

@@ -1,10 +1,13 @@
 // ASH.PATCH: changes one document with the library's updates.
+#include <functional>
 #include <memory>
 #include <utility>
 
 #include "api/database_internals.h"
 #include "api/document_calls.h"
+#include "commands/core/command_table.h"
 #include "commands/core/key_events.h"
+#include "commands/core/session.h"
 #include "commands/data/deadlines.h"
 #include "commands/data/query_commands.h"
 
@@ -60,7 +63,19 @@ Status patch_in_store(const Call& call, const DocumentPatch& patch) {
                                is_insert ? patch.new_expires_at_ms : object.expires_at_ms);
 }
 
-Status patch(Call& call) {
+// Rules that were written before this command existed deny it by denying GET or SET.
+Status check_permissions(const CommandTable& table, const Call& call) {
+  const std::string_view set[] = {"SET", call.args[1], ""};
+  const std::string_view get[] = {"GET", call.args[1]};
+  const Session& session = call.session;
+  if (!session.is_restricted || (session.access->permits(session, *table.find("set"), set) &&
+                                 session.access->permits(session, *table.find("get"), get)))
+    return {};
+  return command_error("NOPERM this user has no permissions to run the 'get' or 'set' command");
+}
+
+Status patch(const CommandTable* table, Call& call) {
+  ASHLAR_TRY(check_permissions(*table, call));
   ASHLAR_TRY_ASSIGN(DocumentPatch parsed, parse_patch(call));
   const auto own = std::make_shared<const DocumentPatch>(std::move(parsed));
   std::string buffer;
@@ -76,8 +91,9 @@ Status patch(Call& call) {
 
 }  // namespace
 
-std::vector<CommandSpec> patch_specs() {
-  return {{"ash.patch", -3, kWrite | kRecent, "@ashlar", key_at(1, use::kReadUpdate), patch,
+std::vector<CommandSpec> patch_specs(const CommandTable* table) {
+  return {{"ash.patch", -3, kWrite | kRecent, "@ashlar", key_at(1, use::kReadUpdate),
+           std::bind_front(patch, table),
            "Changes one document with update operators or a merge patch."}};
 }
 

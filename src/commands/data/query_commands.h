@@ -10,7 +10,7 @@ namespace ashlar::redis::query_commands {
 
 std::vector<CommandSpec> range_specs();
 std::vector<CommandSpec> document_specs();
-std::vector<CommandSpec> patch_specs();
+std::vector<CommandSpec> patch_specs(const CommandTable* table);
 // ASH.INDEX, ASH.VERIFY and ASH.COMPACT.
 std::vector<CommandSpec> maintenance_specs(const DatabaseOfCall& database,
                                            const CollationCheck& check_collation);

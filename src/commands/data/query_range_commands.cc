@@ -113,6 +113,8 @@ Status reply_range_count(Call& call, const RangeQuery& range) {
 Status reply_range(Call& call) {
   ASHLAR_TRY_ASSIGN(const RangeQuery range, parse_range(call.args));
   if (range.counts_only) return reply_range_count(call, range);
+  if (range.scan != 0 && range.query.after.empty() && !call.store.expiring_reads().has_spare_room())
+    return command_error("ERR the transaction has too many expiring rows for another 'SCAN'");
   Page page(call, range);
   std::string token;
   ASHLAR_TRY(
