@@ -18,8 +18,10 @@ constexpr std::size_t kMaximumRunBytes = std::size_t{256} << 10;
 constexpr std::size_t kLongStretch = 32;
 constexpr redis::CommandFlags kDataUse = redis::kRead | redis::kWrite;
 
-bool may_join_run(const Command& command) {
-  return command.has(kDataUse) && command.keys[0].search != redis::KeySpec::Search::kPrefix &&
+// Inside ASH.BEGIN, only writes do: they are buffered, while each read may wait for a shard.
+bool may_join_run(const redis::Client& client, const Command& command) {
+  return (client.transaction == nullptr || command.has(redis::kWrite)) && command.has(kDataUse) &&
+         command.keys[0].search != redis::KeySpec::Search::kPrefix &&
          command.keys[0].resource == redis::KeySpec::Resource::kKey &&
          !command.has(redis::kBlocking | redis::kNoMulti | redis::kSlow | redis::kScript |
                       redis::kUnsupported | redis::kPeersOnly);
@@ -55,8 +57,7 @@ void add_run(const redis::Client& client, const redis::Executor& executor, const
   const ShardView* only =
       add_command(*client.request().command, client.arguments_of(client.request()), topology, unit);
   if (!client.route.is_gateway() || client.reply_mode != redis::ReplyMode::kOn ||
-      client.transaction != nullptr || client.has_caching_choice ||
-      !may_join_run(*client.request().command)) {
+      client.has_caching_choice || !may_join_run(client, *client.request().command)) {
     return;
   }
   std::size_t bytes = 0;
@@ -65,7 +66,7 @@ void add_run(const redis::Client& client, const redis::Executor& executor, const
     const redis::Arguments arguments = client.arguments_of(request);
     for (const std::string_view argument : arguments) bytes += argument.size();
     if (bytes > kMaximumRunBytes || !executor.admits(client, request) ||
-        !may_join_run(*request.command)) {
+        !may_join_run(client, *request.command)) {
       return;
     }
     if (only != nullptr) {
@@ -172,7 +173,7 @@ std::optional<std::size_t> Unit::bytes_in_batch(const redis::Client& client) con
   bool may_share = client.tracker == nullptr && !slots.covers_shard;
   std::size_t bytes = 0;
   for_each_command(client, [&](const Command& command, redis::Arguments arguments) {
-    may_share = may_share && may_join_run(command) && !has_hidden_keys(command, arguments);
+    may_share = may_share && may_join_run(client, command) && !has_hidden_keys(command, arguments);
     for (const std::string_view argument : arguments) bytes += argument.size();
   });
   return may_share ? std::optional(bytes) : std::nullopt;

@@ -108,8 +108,9 @@ Patience UnitRunner::patience_for(const Client& client) const {
 UnitRunner::Ending UnitRunner::run(Client& client, const Unit& unit, WriteId* id,
                                    Deferral* deferral) {
   using enum RequestPlan::Way;
-  const RequestPlan plan =
-      unit.kind == Unit::Kind::kRun ? RequestPlan{kTransaction} : route_of(client).plan;
+  const RequestPlan plan = unit.kind == Unit::Kind::kRun && client.transaction == nullptr
+                               ? RequestPlan{kTransaction}
+                               : route_of(client).plan;
   redis::Effects effects;
   const Frame frame{
       .client = client, .effects = effects, .handler = plan.handler, .deferral = deferral};
@@ -117,7 +118,7 @@ UnitRunner::Ending UnitRunner::run(Client& client, const Unit& unit, WriteId* id
   if (plan.way == kWatch) {
     ending.status = watch(client, &ending.work);
   } else if (plan.way == kInTransaction) {
-    ending.status = run_in_transaction(client, &ending.work);
+    ending.status = run_in_transaction(client, unit, &ending.work);
   } else if (plan.way == kWithoutKeys) {
     ending.status = call(frame, &ending.work);
     client.committing.reset();
@@ -248,7 +249,17 @@ Status UnitRunner::read_all_shards(const Frame& frame, SpanWork* work) const {
   }
 }
 
-Status UnitRunner::run_in_transaction(Client& client, SpanWork* work) const {
+// A run is executed as the queue of an EXEC.
+const Command* UnitRunner::queue_for_exec(Client& client, const Unit& unit) const {
+  client.queue = std::make_shared<std::vector<redis::QueuedCommand>>();
+  client.queued_count = unit.requests;
+  unit.for_each_command(client, [&](const Command& command, redis::Arguments arguments) {
+    client.queue->push_back({&command, {arguments.begin(), arguments.end()}});
+  });
+  return server_.commands->find("exec");
+}
+
+Status UnitRunner::run_in_transaction(Client& client, const Unit& unit, SpanWork* work) const {
   const Command& command = *client.request().command;
   const redis::Arguments arguments = client.arguments_of(client.request());
   ASHLAR_TRY(client.transaction->check_age());
@@ -270,7 +281,9 @@ Status UnitRunner::run_in_transaction(Client& client, SpanWork* work) const {
   if (keys.size() > 1) ASHLAR_TRY(backend.prefetch(keys));
   frame.check =
       std::bind_front(&GatewayTransaction::check_writes, &transaction, backend.write_count());
+  if (unit.kind == Unit::Kind::kRun) frame.command = queue_for_exec(client, unit);
   Status status = call(frame, work);
+  if (unit.kind == Unit::Kind::kRun) client.discard();
   if (backend.access().fetched.recent_bytes() > command_bytes_ / 4) backend.access().fetched.trim();
   return status;
 }
@@ -393,14 +406,7 @@ Status UnitRunner::run_body(Frame frame, const Unit& unit, LockedAccess& access,
     return {};
   }
   client.watches.clear();
-  if (unit.kind == Unit::Kind::kRun) {
-    frame.command = server_.commands->find("exec");
-    client.queue = std::make_shared<std::vector<redis::QueuedCommand>>();
-    client.queued_count = unit.requests;
-    unit.for_each_command(client, [&](const Command& command, redis::Arguments arguments) {
-      client.queue->push_back({&command, {arguments.begin(), arguments.end()}});
-    });
-  }
+  if (unit.kind == Unit::Kind::kRun) frame.command = queue_for_exec(client, unit);
   const Command& first = *client.request().command;
   if (first.has(redis::kWholeShard | redis::kFiltersSlots)) return refuse_on_gateway(first);
   frame.backend = work->backend.get();

@@ -60,7 +60,8 @@ class UnitRunner {
   Status call(const Frame& frame, SpanWork* work) const;
   Status watch(redis::Client& client, SpanWork* work) const;
   Status read_all_shards(const Frame& frame, SpanWork* work) const;
-  Status run_in_transaction(redis::Client& client, SpanWork* work) const;
+  const redis::Command* queue_for_exec(redis::Client& client, const Unit& unit) const;
+  Status run_in_transaction(redis::Client& client, const Unit& unit, SpanWork* work) const;
   Status run_transaction(Frame frame, const Unit& unit, WriteId* id, SpanWork* work) const;
   Result<SpanWork> run_locked(const Frame& frame, const Unit& unit, WriteId* id,
                               bool* lacks_memory) const;
