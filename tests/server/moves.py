@@ -4,6 +4,7 @@ import json
 import queue
 import random
 import signal
+import socket
 import threading
 import time
 
@@ -96,6 +97,34 @@ class SlowLink(Proxy):
                 time.sleep(max(0, due - time.monotonic()))
                 sink.sendall(data)
         shut_down(source, sink)
+
+
+class ChangingLink(Proxy):
+    """While `change` is set, each ZSCAN waits until the import has been told of a call of it.
+
+    The import polls for changes every 50 to 100 ms, and a fast host reads a large key sooner.
+    """
+
+    def __init__(self, target, change):
+        self.change, self._polls = change, 0
+        super().__init__(target)
+
+    def _pump(self, source, sink, to_primary):
+        with contextlib.suppress(OSError):
+            sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while data := source.recv(1 << 16):
+                if to_primary and (b"PING" in data or b"ASH.CHANGES" in data):
+                    self._polls += 1
+                if to_primary and b"ZSCAN" in data and (change := self.change):
+                    change()
+                    self._await_poll()
+                sink.sendall(data)
+        shut_down(source, sink)
+
+    def _await_poll(self):
+        """The start of a second poll shows that the first has ended."""
+        goal = self._polls + 2
+        wait_until(lambda: self._polls >= goal)
 
 
 def state_of(client, databases=16):

@@ -1,5 +1,6 @@
 """A move that reports success has the data, and deletes only what the source is known to lack."""
 import contextlib
+import functools
 import itertools
 import os
 import re
@@ -9,7 +10,7 @@ import time
 import pytest
 
 import test_remote_follow
-from moves import Move, state_of, url_at
+from moves import ChangingLink, Move, state_of, url_at
 from proxy import Proxy, shut_down
 from redis_versions import reference_version
 from remote_programs import ashlar, start_ashlar
@@ -298,29 +299,27 @@ def test_a_target_may_refuse_the_record(start):
 
 @pytest.mark.parametrize("kind, members", [("redis", 100_000), long("server", 300_000),
                                            long("redis", 2_500_000), long("valkey", 2_500_000)])
-def test_a_large_key_that_keeps_changing_is_left_to_the_end(start, kind, members):
+def test_a_large_key_that_keeps_changing_is_left_to_the_end(start, link, kind, members):
     source, target = start(kind), start()
     client, writer, turns = source.connect(), source.connect(), itertools.count()
     for first in range(0, members, 5000):
         send(client, ["ZADD", "board", *(part for number in range(first, first + 5000)
                                          for part in (number, f"player:{number}"))])
 
-    written_at = []
-
     def write():
         send(writer, ["ZINCRBY", "board", 1, "player:1"], ["SET", "turn", next(turns)])
-        written_at.append(time.monotonic())
         time.sleep(0.002)
 
+    change = functools.partial(source.connect(), "ZINCRBY", "board", 1, "player:1")
+    to_source = link(ChangingLink(source.port, change))
     with contextlib.ExitStack() as stack:
         with repeating(write):
-            move = stack.enter_context(Move(target.port, source.port)).follows(30)
+            move = stack.enter_context(Move(target.port, to_source.port)).follows(30)
             seen = len(move.states)
             move.until(lambda: len(move.states) > seen)
             assert move.states[-1]["behind_ms"] < 2000 and "left out" not in move.messages
-            # A busy host can hold the writer up for as long as reading the key takes.
-            has_paused = any(b - a > 0.03 for a, b in itertools.pairwise(written_at))
-            assert target.connect()("EXISTS", "board") == 0 or has_paused
+            assert target.connect()("EXISTS", "board") == 0
+        to_source.change = None
         print(move.states[-1], move.finish())
     for question in ["ZCARD", "board"], ["ZSCORE", "board", "player:1"]:
         assert target.connect()(*question) == client(*question)
