@@ -1,9 +1,9 @@
 #include "tools/migrate/survey.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
-#include <map>
 #include <set>
 #include <sstream>
 #include <utility>
@@ -170,26 +170,16 @@ Result<Survey> survey_redis_cluster(const client::Url& url,
   return survey;
 }
 
-// The databases 1 to 15 of a cluster can be read only through a gateway.
-Status find_gateway_databases(const std::vector<client::Url>& leaders,
-                              const client::ConnectionOptions& options, const OnNote& on_note,
-                              LeftOut* left_out) {
-  std::map<int, uint64_t> keys;
-  bool is_known = true;
+// The reply is empty for a leader that cannot be asked.
+std::vector<Reply> ask_for_databases(const std::vector<client::Url>& leaders,
+                                     const client::ConnectionOptions& options) {
+  std::vector<Reply> infos;
   for (const client::Url& leader : leaders) {
-    ASHLAR_TRY_ASSIGN(const auto connection, client::Connection::open(leader, options));
-    ASHLAR_TRY_ASSIGN(const Reply info, connection->call({"INFO", "databases"}));
-    is_known = is_known && info.text.starts_with("# Databases");
-    for (const KeySpace& space : listed_databases(info.text, leader)) {
-      if (space.url.database != 0) keys[space.url.database] += space.keys;
-    }
+    const auto connection = client::Connection::open(leader, options);
+    infos.push_back(connection.ok() ? (*connection)->call({"INFO", "databases"}).value_or(Reply())
+                                    : Reply());
   }
-  for (const auto& [database, count] : keys) {
-    left_out->add_keys("keys that only a gateway's URL can reach",
-                       fmt::format("database {}", database), count);
-  }
-  if (!is_known) on_note(kUnknownDatabasesNote);
-  return {};
+  return infos;
 }
 
 // One SCAN covers all shards, also while they move or split. In release 0.2.0 it does so without
@@ -201,7 +191,7 @@ Result<Survey> survey_ashlar_cluster(client::Connection& connection, const clien
   ASHLAR_TRY_ASSIGN(const Survey leaders,
                     survey_servers(layout.masters, options, on_note, left_out));
   if (!url.names_database)
-    ASHLAR_TRY(find_gateway_databases(layout.masters, options, on_note, left_out));
+    note_gateway_databases(ask_for_databases(layout.masters, options), on_note);
   KeySpace whole{.url = url, .lists_foreign_keys = true};
   for (const KeySpace& space : leaders.key_spaces) whole.keys += space.keys;
   ASHLAR_TRY_ASSIGN(const Reply tried, connection.call({"SCAN", "0", "COUNT", "1", "ALLSHARDS"}));
@@ -254,6 +244,24 @@ std::vector<KeySpace> listed_databases(const std::string& info, client::Url url)
                      .expiring_keys = number_after(line, ",expires=")});
   }
   return found;
+}
+
+void note_gateway_databases(const std::vector<Reply>& infos, const OnNote& on_note) {
+  std::set<int> databases;
+  for (const Reply& info : infos) {
+    for (const KeySpace& space : listed_databases(info.text, {}))
+      databases.insert(space.url.database);
+  }
+  databases.erase(0);
+  const auto is_known = [](const Reply& info) { return info.text.starts_with("# Databases"); };
+  if (!databases.empty()) {
+    on_note(fmt::format("warning: the keys of database {} are left out; give a gateway's URL",
+                        fmt::join(databases, ", ")));
+  } else if (infos.empty() || !std::ranges::all_of(infos, is_known)) {
+    on_note(
+        "note: a node's port has only database 0; if the cluster uses others, give a gateway's "
+        "URL");
+  }
 }
 
 Result<Survey> survey_source(const client::Url& url, const client::ConnectionOptions& options,

@@ -13,10 +13,6 @@
 
 namespace ashlar::tools::migrate {
 
-// For a cluster's node that lacks INFO databases, as those up to release 0.5.0 do.
-inline constexpr const char* kUnknownDatabasesNote =
-    "note: a node's port has only database 0; if the cluster uses others, give a gateway's URL";
-
 // One database of one server.
 struct KeySpace {
   client::Url url;  // with the database
@@ -52,6 +48,11 @@ Result<Survey> survey_source(const client::Url& url, const client::ConnectionOpt
 
 // The databases in the reply of INFO keyspace.
 std::vector<KeySpace> listed_databases(const std::string& info, client::Url url);
+
+// A cluster's databases 1 to 15 can be read only through a gateway. Tells who reads from a node's
+// port which of them have keys, by the leaders' replies to INFO databases. Nodes up to release
+// 0.5.0 lack that section.
+void note_gateway_databases(const std::vector<client::Reply>& infos, const OnNote& on_note);
 
 // kBusy if the server is a replica that is not known to follow its primary.
 Status check_replica_link(client::Connection& connection, const client::Url& url);

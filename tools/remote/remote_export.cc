@@ -1,12 +1,10 @@
 // RemoteBackend: all keys with their expiry times and contents.
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <functional>
 #include <iterator>
 #include <numeric>
-#include <set>
 #include <utility>
 
 #include "base/try.h"
@@ -242,33 +240,17 @@ Result<std::vector<int>> other_databases(Link& link) {
   return databases;
 }
 
-// A node's port cannot read the databases 1 to 15, but each shard's leader counts their keys.
-Status warn_of_gateway_databases(Link& link) {
-  const auto outside = [&](std::vector<Request> requests) {
-    return link.exchange(std::move(requests), Link::Scope::kOutside);
-  };
-  ASHLAR_TRY_ASSIGN(const auto slots, outside({long_read({"CLUSTER", "SLOTS"})}));
+// The replies of each shard's leader to INFO databases; none if one of them cannot be asked.
+std::vector<Reply> ask_for_databases(Link& link) {
+  const Reply slots =
+      link.call(long_read({"CLUSTER", "SLOTS"}), Link::Scope::kOutside).value_or(Reply());
   std::vector<Request> requests;
-  for (const Reply& range : slots.front().items) {
-    if (range.items.empty()) return remote::unexpected_reply();
+  for (const Reply& range : slots.items) {
+    if (range.items.empty()) return {};
     requests.push_back(long_read({"INFO", "databases"}));
     requests.back().slot = static_cast<int>(range.items[0].number);
   }
-  ASHLAR_TRY_ASSIGN(const std::vector<Reply> infos, outside(std::move(requests)));
-  std::set<int> databases;
-  for (const Reply& info : infos) {
-    for (const migrate::KeySpace& space : migrate::listed_databases(info.text, {}))
-      databases.insert(space.url.database);
-  }
-  databases.erase(0);
-  const auto is_known = [](const Reply& info) { return info.text.starts_with("# Databases"); };
-  if (!databases.empty()) {
-    link.note(fmt::format("warning: the keys of database {} are left out; give a gateway's URL",
-                          fmt::join(databases, ", ")));
-  } else if (infos.empty() || !std::ranges::all_of(infos, is_known)) {
-    link.note(migrate::kUnknownDatabasesNote);
-  }
-  return {};
+  return link.exchange(std::move(requests), Link::Scope::kOutside).value_or(std::vector<Reply>());
 }
 
 // The bound before which only the empty key lies.
@@ -327,7 +309,10 @@ Status RemoteBackend::for_each_server_key(std::string_view prefix, Detail detail
     return {};
   };
   ASHLAR_TRY(visit_database(0));
-  if (link->is_cluster()) return warn_of_gateway_databases(*link);
+  if (link->is_cluster()) {
+    migrate::note_gateway_databases(ask_for_databases(*link),
+                                    [&](const std::string& note) { link->note(note); });
+  }
   const Result<std::vector<int>> others = other_databases(*link);
   if (others.status().is(StatusCode::kInvalidArgument)) {
     link->note(
