@@ -58,6 +58,12 @@ uint64_t wall_clock_ms(const Engine& engine) {
   return engine.env().wall_clock_us() / 1000;
 }
 
+// Restarted with the right time, a primary shows the keys that no compaction has dropped.
+bool is_replicated(const Engine& engine) {
+  return engine.has_history() &&
+         engine.env().is_name_taken(join_path(engine.path(), kTimeFileName));
+}
+
 // Deletes those of the keys that no commit has written since the snapshot.
 class UnchangedKeysGate final : public CommitGate {
  public:
@@ -167,9 +173,12 @@ void ClockKeeper::adopt_generation() {
 void ClockKeeper::resume() {
   ExpiryClock& clock = engine_.clock();
   const uint64_t now_ms = wall_clock_ms(engine_);
-  if (clock.expired_until_ms() > now_ms + kMinimumRewindMs)
+  if (clock.expired_until_ms() <= now_ms + kMinimumRewindMs) {
+    clock.advance_to(clock.expired_until_ms());
+  } else if (!is_replicated(engine_)) {
     engine_.log_warning(engine_.path() + ": the clock has gone back; expired keys stay expired");
-  clock.advance_to(clock.expired_until_ms());
+    clock.advance_to(clock.expired_until_ms());
+  }
   // A former primary's time shows what replicas may have dropped, but not that any key expired.
   must_announce_ = engine_.has_history() && recorded_time_ms(engine_) > now_ms + kMinimumRewindMs;
 }

@@ -357,6 +357,20 @@ def test_expiry_goes_on_after_a_primary_with_a_wrong_clock(start_server, start_r
 
 
 @needs_preloading
+def test_a_primary_that_restarts_with_the_right_time_shows_its_keys_again(
+        start_server, start_replica, tmp_path):
+    primary, replica = expire_an_hour_early(start_server, start_replica, Clock(tmp_path, 0))
+    assert ask(primary, "GET", "lock") is None
+    assert ask(replica, "ASH.COMPACT") == "OK"
+    primary.kill()
+    assert sorted(ask(primary.start(), "KEYS", "*")) == [b"kept", b"list", b"lock"]
+    wait_until(lambda: ask(replica, "EXISTS", "list", "lock") == 2)
+    assert ask(primary, "SET", "brief", "v", "PX", 50) == "OK"
+    wait_until(lambda: ask(primary, "EXISTS", "brief") == 0, 10)
+    assert ask(primary, "EXISTS", "list", "lock") == 2
+
+
+@needs_preloading
 @pytest.mark.parametrize("compacted, restarts", [
     (0, True), pytest.param(1, True, marks=pytest.mark.long), (0, False),
 ], ids=["primary-restarted", "replica-restarted", "primary-running"])

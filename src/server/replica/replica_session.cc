@@ -10,6 +10,7 @@
 #include "api/database_internals.h"
 #include "base/mutants.h"
 #include "base/try.h"
+#include "db/clock_rewind.h"
 #include "replication/commit_transfer.h"
 #include "server/access/users.h"
 
@@ -147,6 +148,8 @@ Result<bool> ReplicaSession::can_resume() {
 Status ReplicaSession::serve() {
   if (request_.versions.newest_format < kNewestFormat) engine_.note_older_replica();
   ASHLAR_TRY(engine_.require_history());
+  // The record also tells the next opening that this database has replicas.
+  if (!engine_.clock().follows()) record_time(engine_, recorded_time_ms(engine_));
   ASHLAR_TRY_ASSIGN(const bool resumes, can_resume());
   ++(resumes ? server_.counters.resumptions : server_.counters.full_copies);
   if (!resumes && request_.position.epoch != 0) ++server_.counters.refused_resumptions;
