@@ -15,7 +15,7 @@ if(NOT ASHLAR_SANITIZE AND NOT ASHLAR_FUZZ)
   add_test(NAME subproject COMMAND ${CMAKE_CURRENT_LIST_DIR}/subproject_test ${PROJECT_SOURCE_DIR}
     ${PROJECT_BINARY_DIR}/subproject-test)
   set_tests_properties(subproject PROPERTIES TIMEOUT 300)
-  foreach(consumer clang14 cmake322 subdirectory plugin without-icu tsan libcxx musl)
+  foreach(consumer clang14 cmake322 subdirectory plugin modules without-icu tsan libcxx musl)
     add_test(NAME consumer-${consumer} COMMAND ${PROJECT_SOURCE_DIR}/scripts/consumers
       ${PROJECT_BINARY_DIR} ${consumer})
     set_tests_properties(consumer-${consumer} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77)

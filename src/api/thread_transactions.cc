@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "api/usage_warning.h"
+#include "base/anchor.h"
 
 namespace ashlar {
 namespace {
@@ -19,8 +20,8 @@ constexpr char kClosedDatabaseWarning[] =
 
 // Not the system's number, which another thread may get afterwards.
 uint64_t number_of_this_thread() {
-  static std::atomic<uint64_t> newest{0};
-  thread_local const uint64_t number = ++newest;
+  uint64_t& number = anchor::thread.number;
+  if (number == 0) number = ++anchor::process.newest_thread;
   return number;
 }
 

@@ -6,6 +6,8 @@
 #include <memory>
 #include <utility>
 
+#include "base/anchor.h"
+
 namespace ashlar {
 namespace {
 
@@ -16,17 +18,10 @@ struct alignas(64) Slot {
   std::atomic<bool> taken{true};
 };
 
-// [EPOCH-4] A slot belongs to one thread at a time, until its last guard is gone. This has no
-// destructor: objects may still read behind all destructors of a thread's end.
-struct ThreadSlot {
-  Slot* slot = nullptr;
-  int depth = 0;
-  bool is_lent = false;  // for one guard: the thread is ending, nobody gives the slot back later
-};
-
-ThreadSlot& this_thread() {
-  thread_local constinit ThreadSlot thread{};
-  return thread;
+// [EPOCH-4] A slot belongs to one thread at a time, until its last guard is gone. A thread that is
+// ending has it only for one guard, since nobody would give it back later.
+Slot* slot_of_this_thread() {
+  return static_cast<Slot*>(anchor::thread.epoch_slot);
 }
 
 // All threads that ever read, and the clock that retiring advances. Slots of ended threads are
@@ -35,7 +30,11 @@ class Registry {
  public:
   // Never destroyed: threads may end after static destructors have run.
   static Registry& instance() {
-    static Registry* const registry = new Registry;
+    static Registry* const registry = [] {
+      std::call_once(anchor::process.epochs_are_made,
+                     [] { anchor::process.epochs = new Registry; });
+      return static_cast<Registry*>(anchor::process.epochs);
+    }();
     return *registry;
   }
 
@@ -70,7 +69,7 @@ class Registry {
   // keep all that it retires from being freed.
   void begin_in_child() {
     for (const auto& slot : slots_) {
-      if (slot.get() == this_thread().slot) continue;
+      if (slot.get() == slot_of_this_thread()) continue;
       slot->epoch.store(kOutside);
       slot->taken.store(false);
     }
@@ -82,42 +81,42 @@ class Registry {
   std::vector<std::unique_ptr<Slot>> slots_;
 };
 
-void give_slot_back(ThreadSlot* thread) {
-  std::exchange(thread->slot, nullptr)->taken.store(false, std::memory_order_release);
+void give_slot_back() {
+  slot_of_this_thread()->taken.store(false, std::memory_order_release);
+  anchor::thread.epoch_slot = nullptr;
 }
 
 struct AtThreadEnd {
   AtThreadEnd() = default;
   ~AtThreadEnd() {
-    ThreadSlot& thread = this_thread();
-    thread.is_lent = true;
-    if (thread.depth == 0) give_slot_back(&thread);
+    anchor::thread.epoch_slot_is_lent = true;
+    if (anchor::thread.epoch_depth == 0) give_slot_back();
   }
 };
 
-[[gnu::noinline]] void take_slot(ThreadSlot* thread) {
-  thread->slot = Registry::instance().take();
-  if (!thread->is_lent) thread_local const AtThreadEnd given_back;
+[[gnu::noinline]] void take_slot() {
+  anchor::thread.epoch_slot = Registry::instance().take();
+  if (!anchor::thread.epoch_slot_is_lent) thread_local const AtThreadEnd given_back;
 }
 
 }  // namespace
 
 EpochGuard::EpochGuard() {
-  ThreadSlot& thread = this_thread();
-  if (thread.slot == nullptr) [[unlikely]]
-    take_slot(&thread);
+  anchor::Thread& thread = anchor::thread;
+  if (thread.epoch_slot == nullptr) [[unlikely]]
+    take_slot();
   // [EPOCH-2] The announcement is globally visible before anything is read under it.
-  if (thread.depth++ == 0) {
-    thread.slot->epoch.exchange(Registry::instance().now(), std::memory_order_seq_cst);
+  if (thread.epoch_depth++ == 0) {
+    slot_of_this_thread()->epoch.exchange(Registry::instance().now(), std::memory_order_seq_cst);
   }
 }
 
 EpochGuard::~EpochGuard() {
-  ThreadSlot& thread = this_thread();
-  if (--thread.depth != 0) return;
-  thread.slot->epoch.store(kOutside, std::memory_order_release);
-  if (thread.is_lent) [[unlikely]]
-    give_slot_back(&thread);
+  anchor::Thread& thread = anchor::thread;
+  if (--thread.epoch_depth != 0) return;
+  slot_of_this_thread()->epoch.store(kOutside, std::memory_order_release);
+  if (thread.epoch_slot_is_lent) [[unlikely]]
+    give_slot_back();
 }
 
 RetireList::~RetireList() {

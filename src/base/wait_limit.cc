@@ -3,10 +3,11 @@
 #include <string>
 #include <utility>
 
+#include "base/anchor.h"
+
 namespace ashlar {
 namespace {
 
-thread_local constinit const CallScope* innermost_call_scope = nullptr;
 thread_local constinit WaitLimit* innermost_limit = nullptr;
 
 }  // namespace
@@ -14,19 +15,20 @@ thread_local constinit WaitLimit* innermost_limit = nullptr;
 CallScope::CallScope(bool (*keep_waiting)(), Time queued_at)
     : keep_waiting_(keep_waiting),
       queued_at_(queued_at),
-      outer_(std::exchange(innermost_call_scope, this)) {}
+      outer_(std::exchange(anchor::thread.innermost_call_scope, this)) {}
 
 CallScope::~CallScope() {
-  innermost_call_scope = outer_;
+  anchor::thread.innermost_call_scope = outer_;
 }
 
 bool CallScope::is_interrupted() {
-  const CallScope* const scope = innermost_call_scope;
+  const CallScope* const scope = anchor::thread.innermost_call_scope;
   return scope != nullptr && scope->keep_waiting_ != nullptr && !scope->keep_waiting_();
 }
 
 CallScope::Time CallScope::queued_at() {
-  return innermost_call_scope != nullptr ? innermost_call_scope->queued_at_ : Time::max();
+  const CallScope* const scope = anchor::thread.innermost_call_scope;
+  return scope != nullptr ? scope->queued_at_ : Time::max();
 }
 
 WaitLimit::WaitLimit(Timeout timeout, CallScope::Time since)

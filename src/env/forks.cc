@@ -4,20 +4,18 @@
 
 #include <atomic>
 
+#include "base/anchor.h"
+
 namespace ashlar {
-namespace {
-
-std::atomic<unsigned> fork_counter{0};
-
-}  // namespace
 
 unsigned fork_count() noexcept {
-  return fork_counter.load(std::memory_order_relaxed);
+  return anchor::process.forks.load(std::memory_order_relaxed);
 }
 
+// Each copy of the library counts a fork, so only the equality of two counts has a meaning.
 unsigned watch_forks() {
   static const int watched = pthread_atfork(
-      nullptr, nullptr, [] { fork_counter.fetch_add(1, std::memory_order_relaxed); });
+      nullptr, nullptr, [] { anchor::process.forks.fetch_add(1, std::memory_order_relaxed); });
   static_cast<void>(watched);  // without memory for it they are not counted
   return fork_count();
 }

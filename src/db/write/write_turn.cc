@@ -3,11 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/anchor.h"
+
 namespace ashlar {
 
 WriteTurn::Holder WriteTurn::this_thread() {
-  thread_local char marker = 0;
-  return reinterpret_cast<uintptr_t>(&marker);
+  return reinterpret_cast<uintptr_t>(&anchor::thread);
 }
 
 bool WriteTurn::take(std::chrono::milliseconds time, Holder holder) {
