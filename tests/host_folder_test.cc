@@ -324,14 +324,14 @@ TEST_F(HostFolder, EveryDurableCallReportsALostLog) {
 TEST_F(HostFolder, UnsyncedWritesStopSoonAfterTheLogIsLost) {
   options_.durability = Durability::kProcess;
   const auto database = open_fresh_and_idle();
+  // A small WAL has closed its files, and the write that reopens them finds the loss itself.
+  ASSERT_OK(database->set("large", std::string(128 << 10, 'v')));
   remove_files_ending_in(".log");
   Status status;
   for (int i = 0; i < 500 && status.ok(); ++i) {
     status = database->set("later", "value");
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
   }
-  // The write that reopens a small log finds the loss itself.
-  if (status.is(StatusCode::kIoError)) status = database->set("later", "value");
   EXPECT_CODE(status, kReadOnly);
 }
 

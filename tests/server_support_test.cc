@@ -219,7 +219,10 @@ TEST_F(Simulated, ACommitDoesNotStallUnlessThatWasForecast) {
 }
 
 TEST_F(Simulated, AFullDiskOrAFailedLogForecastsAStall) {
-  EXPECT_FALSE(engine().may_stall_writer(1024));
+  ASSERT_OK(engine().keep_usual_log_sizes());                // as a server does
+  ASSERT_OK(db_->set("large", std::string(64 << 10, 'v')));  // ends the first, short segment
+  ASSERT_OK(db_->wait_for_background());
+  EXPECT_FALSE(engine().may_stall_writer(16384));
   EXPECT_FALSE(engine().is_out_of_space());
   sim_.set_capacity(sim_.used_bytes());
   Status written;

@@ -268,6 +268,22 @@ TEST_F(SmallDatabase, TakesItsFullReserveAsTheDiskFills) {
   for (int i = 0; i < 100; ++i) ASSERT_OK(database->del(key_of(i)));
 }
 
+TEST_F(SmallDatabase, TakesItsFullReserveBeforeAFastWriterFillsTheDisk) {
+  constexpr uint64_t kBytesPerStep = 150 * kMiB;
+  for (const uint64_t gibibytes : {3, 10, 100}) {
+    sim_.set_capacity(gibibytes << 30);
+    ASSERT_OK(sim_.remove_tree("/db"));
+    const auto database = open_resting();
+    ASSERT_LE(sim_.used_bytes(), 128 * kKiB);
+    for (uint64_t room = gibibytes << 30; room > kBytesPerStep; room -= kBytesPerStep) {
+      sim_.set_capacity(room);
+      let_pass(100ms);
+    }
+    sim_.set_capacity(0);
+    for (int i = 0; i < 500; ++i) ASSERT_OK(database->del(key_of(i)));
+  }
+}
+
 TEST_F(SmallDatabase, DeletesInABatchOnADiskThatFilledAtOnce) {
   const auto database = open_resting();
   sim_.set_capacity(sim_.used_bytes());

@@ -303,8 +303,12 @@ TEST_F(Scrub, ReadsEverythingAboutOnceAWeek) {
 
 TEST_F(Scrub, KeepsToTheRateAndSleepsInBetween) {
   open(20'000);
+  sim_.advance(std::chrono::seconds(1));  // a small database opens its WAL and loads its tables
+  sim_.run_background();
+  const uint64_t calls = sim_.calls(SimCall::kRead);
   sim_.advance(std::chrono::seconds(1));
   sim_.run_background();
+  EXPECT_EQ(sim_.calls(SimCall::kRead), calls);
   EXPECT_EQ(database_->statistics().scrub_bytes_read, 0u);
   EXPECT_GT(sim_.next_due_ns(), sim_.monotonic_ns());
   let_pass(hours(1));

@@ -12,6 +12,7 @@
 #include "ashlar/repair.h"
 #include "base/coding.h"
 #include "env/sim/sim_env.h"
+#include "support/disk_sizes.h"
 #include "support/expect.h"
 #include "support/layered_database.h"
 #include "support/power_loss.h"
@@ -206,6 +207,7 @@ TEST_F(ValuesInLog, APowerCutLosesNoneOfThem) {
 
 // From a moment before the memtable ends until its flush is done.
 TEST_F(ValuesInLog, EndTheirMemtableWithASegmentWhateverCutsThatShort) {
+  sim_.set_capacity(kTightDiskBytes);  // for segments of one size
   open(Durability::kProcess);
   const auto write_beside_background = [&] {
     write(std::size_t{256} << 10);
@@ -225,8 +227,8 @@ TEST_F(ValuesInLog, EndTheirMemtableWithASegmentWhateverCutsThatShort) {
     }
   };
   while (database_->statistics().flushes == 0) write_beside_background();
-  EXPECT_GE(segments_kept(sim_).size(), 3u);  // and perhaps the short ones of a small log
-  EXPECT_LT(database_->statistics().flush_bytes_written, 200'000u) << "values were written again";
+  EXPECT_EQ(segments_kept(sim_).size(), 3u);
+  EXPECT_LT(database_->statistics().flush_bytes_written, 100'000u) << "values were written again";
   expect_all_of(expected_, *sim_.after_kill(1));
   at_power_losses(sim_, environment_number("ASHLAR_IMAGES", 8), test_seed(),
                   [&](SimEnv& after) { expect_all_of(synced, after); });

@@ -102,6 +102,7 @@ class EngineFaults : public testing::Test {
       std::unique_ptr<Engine> engine;
       if (opened) {
         ASSERT_TRUE(open(*env, &engine).ok());
+        env->advance(std::chrono::milliseconds(100));  // a small database then loads its tables
         env->run_background();
       }
       const uint64_t before = env->calls(call);
@@ -237,11 +238,9 @@ TEST_F(EngineFaults, FailedCallWhileMergingLosesNothing) {
           }
           return first;
         },
-        [this, call](SimEnv& env, const Status& status, bool failed) {
+        [this](SimEnv& env, const Status& status, bool failed) {
           ASSERT_TRUE(status.ok() || failed) << status.to_string();
-          // An input that could not be read counts as damaged until it is read again.
-          const bool was_unreadable = call == SimCall::kRead && status.is(StatusCode::kCorruption);
-          ASSERT_TRUE(status.ok() || was_unreadable || status.is(StatusCode::kIoError) ||
+          ASSERT_TRUE(status.ok() || status.is(StatusCode::kIoError) ||
                       status.is(StatusCode::kReadOnly))
               << status.to_string();
           expect_entries(env, "db");

@@ -13,7 +13,9 @@ namespace ashlar {
 namespace {
 
 constexpr uint64_t kMinimumSmallLogBytes = 16 << 10;
-constexpr std::chrono::seconds kFreeSpaceCheckInterval{30};
+constexpr uint64_t kLongestSpaceCheckMs = 30'000;
+// 2 GiB a second. Other writers may take the free space at this rate.
+constexpr uint64_t kFastestFillBytesPerMs = (uint64_t{2} << 30) / 1000;
 
 // With an external log the sync only detects a failed disk or a removed folder. It comes before the
 // idle check, because the next commit after a sync is what schedules that check again.
@@ -101,14 +103,16 @@ bool LogMaintenance::can_shrink() const {
 }
 
 void LogMaintenance::watch_free_space() {
-  if (context_.env.free_bytes(context_.path) == UINT64_MAX) return;
-  space_check_.try_schedule(kFreeSpaceCheckInterval);
+  const uint64_t free = context_.env.free_bytes(context_.path);
+  if (free == UINT64_MAX) return;
+  space_check_.try_schedule(
+      std::chrono::milliseconds(std::min(free / kFastestFillBytesPerMs, kLongestSpaceCheckMs)));
 }
 
 // A small log takes its full reserve while the disk still has room for it.
 void LogMaintenance::check_free_space() {
   if (!log_.writer()->is_small() || health_.has_failed()) return;
-  if (may_have_small_log()) return space_check_.try_schedule(kFreeSpaceCheckInterval);
+  if (may_have_small_log()) return watch_free_space();
   log_.writer()->rest();
   make_files();
 }
