@@ -64,7 +64,8 @@ class ClockKeeper {
   void open(uint64_t generation);
   // When a deferred writer has begun a new generation: ties the record to that.
   void follow_log();
-  // At opening and at a promotion: moves the clock up to the record.
+  // At opening and at a promotion: moves the clock up to the record, unless that is far ahead in
+  // a database that has had a replica, or has been one.
   void resume();
   // Makes the record exact.
   void close();
