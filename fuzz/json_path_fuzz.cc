@@ -5,6 +5,7 @@
 #include <string>
 
 #include "document/json_path.h"
+#include "document/json_path_test_support.h"
 #include "document/json_text.h"
 #include "fuzz.h"
 

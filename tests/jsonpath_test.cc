@@ -14,7 +14,7 @@
 #include <sstream>
 #include <string>
 
-#include "document/json_path.h"
+#include "document/json_path_test_support.h"
 #include "document/json_text.h"
 
 namespace ashlar::jsonpath_test {

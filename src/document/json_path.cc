@@ -5,7 +5,6 @@
 
 #include "base/try.h"
 #include "document/json_text.h"
-#include "document/path_evaluation.h"
 #include "document/path_parser.h"
 #include "document/path_query.h"
 
@@ -109,29 +108,6 @@ std::string SingularPath::to_string() const {
     text.push_back(']');
   }
   return text;
-}
-
-struct JsonPath::Query {
-  PathQuery path;
-};
-
-JsonPath::JsonPath(std::unique_ptr<const Query> query) : query_(std::move(query)) {}
-JsonPath::~JsonPath() = default;
-JsonPath::JsonPath(JsonPath&&) noexcept = default;
-JsonPath& JsonPath::operator=(JsonPath&&) noexcept = default;
-
-Result<JsonPath> JsonPath::parse(std::string_view text) {
-  ASHLAR_TRY_ASSIGN(PathQuery query, PathParser(text).parse());
-  return JsonPath(std::make_unique<const Query>(Query{std::move(query)}));
-}
-
-std::vector<const JsonValue*> JsonPath::select(const JsonValue& document) const {
-  std::vector<const JsonValue*> values;
-  visit_path(query_->path, {&document, &document}, [&](const JsonValue& value) {
-    values.push_back(&value);
-    return true;
-  });
-  return values;
 }
 
 }  // namespace ashlar

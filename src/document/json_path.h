@@ -1,7 +1,6 @@
-// JSONPath (RFC 9535): which values of a document are meant.
+// JSONPath (RFC 9535) of one value: which value of a document is meant.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -62,29 +61,6 @@ class SingularPath {
   bool parse_plain(std::string_view text);
 
   std::vector<PathStep> steps_;
-};
-
-// Any path: with wildcards, slices, descendants and filters.
-//
-// Threads: const functions from any number of threads.
-class JsonPath {
- public:
-  //   kInvalidArgument  no well-formed and valid path; or one with more than 1000 segments, or with
-  //                     filters, parentheses or calls nested deeper than 32. The message has the
-  //                     offset.
-  static Result<JsonPath> parse(std::string_view text);
-  ~JsonPath();
-  JsonPath(JsonPath&&) noexcept;
-  JsonPath& operator=(JsonPath&&) noexcept;
-
-  // The values meant, in the order that the RFC gives; pointers into `document`. A value that is
-  // meant twice comes twice. Filters within filters take time to the power of their nesting.
-  std::vector<const JsonValue*> select(const JsonValue& document) const;
-
- private:
-  struct Query;
-  explicit JsonPath(std::unique_ptr<const Query> query);
-  std::unique_ptr<const Query> query_;
 };
 
 }  // namespace ashlar

@@ -3,6 +3,7 @@
 
 #include "document/document_test_support.h"
 #include "document/json_path.h"
+#include "document/json_path_test_support.h"
 
 namespace ashlar {
 namespace {

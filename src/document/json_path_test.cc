@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "document/document_test_support.h"
+#include "document/json_path_test_support.h"
 #include "document/path_parser.h"
 
 namespace ashlar {

@@ -8,7 +8,6 @@ namespace ashlar::tools {
 inline constexpr int kExitOk = 0;
 inline constexpr int kExitNo = 1;  // no such key, or the condition asked about does not hold
 inline constexpr int kExitUsage = 2;
-inline constexpr int kExitIoError = static_cast<int>(StatusCode::kIoError);
 inline constexpr int kExitOutOfMemory = static_cast<int>(StatusCode::kOutOfMemory);
 inline constexpr int kExitNoDatabase = 13;
 inline constexpr int kExitDuplicate = 14;
