@@ -104,6 +104,21 @@ TEST_F(CorrectedClock, ATransactionOfTheWrongTimeConflicts) {
   expect_only_the_lease();
 }
 
+TEST_F(CorrectedClock, OnlyATransactionThatHasUsedTheWrongTimeConflicts) {
+  ASSERT_OK(db_->set("lasting", "v"));
+  Transaction timeless = db_->begin();
+  ASSERT_OK(timeless.set("copy", timeless.get("lease").value()));
+  Transaction with_ttl = db_->begin();
+  ASSERT_OK(with_ttl.set("late", "v", seconds(1)));
+  Transaction with_deadline = db_->begin();
+  correct();
+  ASSERT_OK(with_deadline.expire("lasting", now() + hours(1)));  // past, by its clock
+  EXPECT_OK(timeless.commit());
+  EXPECT_CODE(with_ttl.commit(), kConflict);
+  EXPECT_CODE(with_deadline.commit(), kConflict);
+  EXPECT_TRUE(db_->exists("lasting").value());
+}
+
 TEST_F(CorrectedClock, AnOpenSnapshotRevivesNothing) {
   const Snapshot snapshot = db_->snapshot();
   correct();

@@ -438,10 +438,17 @@ void TransactionState::rollback() {
   end();
 }
 
+// Reads do not: after the clock is set back, a live entry is still live and an expired one deleted.
+bool TransactionState::depends_on_wrong_time() const {
+  if (hold_.clock_ms <= engine_.clock().latest_ms() || engine_.clock().follows()) return false;
+  return has_told_time_ || std::ranges::any_of(writes_.journal(), [](const WriteSet::Write& write) {
+           return deadline_of(write.expires_at_ms) != 0;
+         });
+}
+
 // [TXN-2]
 Status TransactionState::pass(const LatestState& latest, Commit* commit) {
-  // Its deadlines count from a wrong time.
-  if (hold_.clock_ms > engine_.clock().latest_ms() && !engine_.clock().follows())
+  if (depends_on_wrong_time())
     return Status::conflict("the clock was set back meanwhile; run the transaction again");
   if (!rebasable_.empty() && latest.has_commits_since(sequence())) {
     ASHLAR_TRY(find_outdated([&](std::string_view key) {
@@ -483,7 +490,7 @@ bool TransactionState::passes_filter(RangeFilter& filter, const LatestState* lat
 Status TransactionState::validate_flushed() {
   ASHLAR_TRY(usable());
   ASHLAR_TRY(settle_contested());
-  ASHLAR_TRY_ASSIGN(std::vector<Extension> extensions, find_extensions(now_ms()));
+  ASHLAR_TRY_ASSIGN(std::vector<Extension> extensions, find_extensions(hold_.clock_ms));
   const std::shared_ptr<const ReadView> view = engine_.current_view();
   const LatestState flushed(*view);
   Status outcome = validate(flushed);

@@ -200,7 +200,10 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   // Ok if the transaction can still be used.
   Status usable() const;
   // [TTL-2] The time by which entries are expired, from beginning to end: the snapshot's.
-  uint64_t now_ms() const { return hold_.clock_ms; }
+  uint64_t now_ms() const {
+    has_told_time_ = true;
+    return hold_.clock_ms;
+  }
   Engine& engine() const { return engine_; }
   TransactionUsage& usage() { return usage_; }
   const WriteCompanionSource* source() const { return source_; }
@@ -237,6 +240,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   uint64_t extent() const { return reads_.bytes() + writes_.changes() + expiring_reads_.changes(); }
   Status validate(const LatestState& latest) const;
   Status validate_writes(const LatestState& latest, SequenceNumber since) const;
+  bool depends_on_wrong_time() const;
   Status validate_expiry(bool is_backdated) const;
   // [TXN-8] Whether the key passes the filter in `latest`, or at the snapshot if that is null. True
   // if that is unknown.
@@ -304,6 +308,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   bool was_logged_ = false;
   bool validates_expiry_ = false;
   bool has_turn_ = false;
+  mutable bool has_told_time_ = false;  // by now_ms()
   bool may_backdate_ = false;
   bool is_recording_paused_ = false;
   bool has_own_hold_ = true;
