@@ -1,4 +1,5 @@
 // What small databases cost, beside SQLite: many idle ones, a short visit, and rewritten data.
+// First, what one database at default settings adds to a process.
 //
 //   smallbench [DATABASES] [FOLDER]     200 databases, in /tmp/smallbench, if not given
 //
@@ -12,6 +13,7 @@
 #include <cstdlib>
 #include <ctime>
 #include <filesystem>
+#include <fstream>
 #include <functional>
 #include <memory>
 #include <string>
@@ -29,6 +31,7 @@ using Clock = std::chrono::steady_clock;
 constexpr int kDocuments = 100;
 constexpr int kRewrittenDocuments = 1000;
 constexpr int kRewrites = 600;
+constexpr int kDocumentsPerLoadCommit = 1000;
 constexpr int kVisits = 201;
 constexpr std::chrono::seconds kSettlingTime{7};
 constexpr std::chrono::seconds kIdleTime{10};
@@ -164,6 +167,35 @@ double in_memory_ms(const auto& create) {
   });
 }
 
+double resident_mib() {
+  std::ifstream status("/proc/self/status");
+  std::string word;
+  while (status >> word && word != "VmRSS:") continue;
+  double kib = 0;
+  status >> kib;
+  return kib / 1024;
+}
+
+// Must run first, while the allocator holds no freed memory.
+void measure_one_database(const fs::path& folder) {
+  const double threads = entries_in("/proc/self/task");
+  const double descriptors = entries_in("/proc/self/fd");
+  const double mib = resident_mib();
+  AshlarStore store(ashlar::Database::connect(folder.string()));
+  std::printf("%9s %8s %12s %9s %13s\n", "documents", "threads", "descriptors", "disk KiB",
+              "resident MiB");
+  int written = 0;
+  for (const int documents : {1000, 1'000'000}) {
+    for (; written < documents; written += kDocumentsPerLoadCommit) {
+      store.write(written, written + kDocumentsPerLoadCommit, 0);
+    }
+    std::this_thread::sleep_for(kSettlingTime);
+    std::printf("%9d %8.0f %12.0f %9.0f %13.1f\n", documents,
+                entries_in("/proc/self/task") - threads, entries_in("/proc/self/fd") - descriptors,
+                disk_kib(folder), resident_mib() - mib);
+  }
+}
+
 void measure_idle(const Kind& kind, const fs::path& folder, int count) {
   const double descriptors = entries_in("/proc/self/fd");
   std::vector<std::unique_ptr<Store>> stores;
@@ -209,6 +241,8 @@ int main(int count, char** arguments) {
          return std::make_unique<AshlarStore>(ashlar::Database::open(path.string()));
        }},
   };
+  measure_one_database(folder);
+  fs::remove_all(folder);
   std::printf("%-8s %8s %12s %9s %7s %9s %14s %9s\n", "", "threads", "descriptors", "disk KiB",
               "core %", "visit ms", "rewritten KiB", "visit ms");
   for (const Kind& kind : kinds) {
