@@ -71,6 +71,15 @@ def test_the_first_application(language, tmp_path):
                             env=OWN_RUNTIME))
 
 
+def test_the_service(tmp_path):
+    page = GUIDES / "SERVICE.md"
+    *header, main, test = blocks(page, "cpp")
+    shown = re.findall(r"^[^$\n].*\n", "".join(blocks(page, "console")), re.MULTILINE)
+    (tmp_path / "box_office.h").write_text("\n".join(header))
+    assert shown == [run_cpp(main, tmp_path), run(tmp_path / "a.out", cwd=tmp_path),
+                     run_cpp(test, tmp_path)]
+
+
 @pytest.mark.filterwarnings("error")
 @pytest.mark.parametrize("page", SESSIONS, ids=lambda page: page.stem)
 def test_a_session(page, tmp_path, monkeypatch):
