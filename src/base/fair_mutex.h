@@ -1,5 +1,5 @@
 // A lock for short critical sections that some threads enter without a pause
-// (docs/internals/decisions/0044-writers-take-turns.md).
+// (docs/internals/ALGORITHMS.md).
 #pragma once
 
 #include <atomic>

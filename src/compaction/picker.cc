@@ -302,7 +302,7 @@ std::set<uint64_t> value_files_to_take_along(const MergePlan& plan, const Picker
 
 // Keys in no order make all partitions due at once, and writers would have to wait until all of the
 // database is written anew. So a distribution settles, the ripest first, as much as one of its size
-// makes due in the long run (docs/internals/decisions/0043-partitions-take-turns.md).
+// makes due in the long run (docs/internals/ALGORITHMS.md).
 std::vector<MergePlan::Target> distribution_targets(const Version& version,
                                                     const PickerState& state) {
   std::vector<MergePlan::Target> targets;

@@ -2,7 +2,7 @@
 //
 // Writers that are faster than the disk would keep the ring full, and whoever comes when the disk
 // does not answer would wait all that time, 100 to 200 ms. Many short waits before that are better
-// (docs/internals/decisions/0015-the-log-leaves-the-ring-unsynced.md).
+// (docs/internals/ALGORITHMS.md).
 #pragma once
 
 #include <chrono>

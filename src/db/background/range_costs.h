@@ -1,5 +1,5 @@
 // Whether ranges have paid enough for what writers left behind that putting it in order is cheaper
-// (docs/internals/decisions/0019-ranges-pay-for-order-once.md).
+// (docs/internals/ALGORITHMS.md).
 #pragma once
 
 #include <algorithm>
