@@ -90,8 +90,8 @@ class Database {
   using Integer = argument_internal::Integer;
 
  public:
-  // Opens the database in the folder `path`, replaying its log when the last process that had it
-  // open did not close it. Blocks for that time.
+  // Opens the database in the folder `path`, and replays the part of its log that is not in tables
+  // yet, also after a clean close: closing does not flush. Blocks for that time.
   //   kNotFound         there is none, and create_if_missing is off.
   //   kBusy             another process still writes after `lock_wait`; the message names its id.
   //   kInvalidArgument  the folder holds other files and no database, or an option is out of range.

@@ -218,7 +218,7 @@ Result<T> get_json(Transaction& transaction, argument_internal::Text key) {
   return JsonTransaction(transaction).get_json<T>(key);
 }
 
-// A database whose values are documents: the same calls, in JSON.
+// A database whose values are documents: its reads and writes, in JSON.
 //
 // Ownership: refers to a Database, which must outlive it. Copies are cheap.
 // Threads:   any number, as with Database.
