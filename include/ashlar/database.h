@@ -91,7 +91,7 @@ class Database {
 
  public:
   // Opens the database in the folder `path`, and replays the part of its log that is not in tables
-  // yet, also after a clean close: closing does not flush. Blocks for that time.
+  // yet, also after a clean close, which usually does not flush. Blocks for that time.
   //   kNotFound         there is none, and create_if_missing is off.
   //   kBusy             another process still writes after `lock_wait`; the message names its id.
   //   kInvalidArgument  the folder holds other files and no database, or an option is out of range.

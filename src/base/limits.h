@@ -48,14 +48,14 @@ inline constexpr int kMaximumImmutableMemtables = 3;
 
 // From how many bytes on values go to value files. Shorter ones gain by it where they can stay in
 // the log, of which a memtable must have several segments for that
-// (docs/internals/decisions/0037-large-values-from-640-bytes.md).
+// (docs/internals/decisions/0005-large-values-at-flush.md).
 constexpr std::size_t large_value_bytes(std::size_t memtable_bytes) {
   return memtable_bytes >= 4 * kMaximumLogSegmentBytes ? kLeastLargeValueBytes : kLargeValueBytes;
 }
 
 // Whether a memtable has no room for three usual segments of the log, and is better off with one
 // that nearly fills it. Not the shortest, whose value files would be too many
-// (docs/internals/decisions/0032-memtables-end-with-segments.md).
+// (docs/internals/decisions/0016-segments-become-value-files.md).
 constexpr bool wants_single_segment(std::size_t memtable_bytes) {
   return memtable_bytes >= kMaximumLogSegmentBytes / 2 &&
          memtable_bytes < kMaximumLogSegmentBytes / 4 * 7;

@@ -16,7 +16,7 @@ namespace ashlar {
 
 // Passes entries on in their order, with the values themselves where the plan empties their files.
 // Behind a value that is not in memory entries are held back for a while, so that the disk is asked
-// for many at once (docs/internals/decisions/0041-many-values-are-read-at-once.md).
+// for many at once (docs/internals/OPTIMIZATIONS.md).
 //
 // Ownership: context, plan and report must outlive it.
 // Threads:   one at a time.

@@ -6,7 +6,7 @@
 namespace ashlar {
 
 // Writers never wait for what these do, or seldom: they give way to the application's threads
-// (docs/internals/decisions/0021-background-work-gives-way.md).
+// (docs/internals/decisions/0023-writers-leave-readers-their-processor.md).
 constexpr bool gives_way(Lane lane) {
   return lane == Lane::kCompaction || lane == Lane::kMaintenance;
 }

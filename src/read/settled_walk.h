@@ -1,5 +1,5 @@
 // A range as most are: through settled records in memory, with a newer entry here and there
-// (docs/internals/decisions/0039-ranges-walk-along-settled-records.md).
+// (docs/internals/OPTIMIZATIONS.md).
 #pragma once
 
 #include <array>

@@ -1,5 +1,5 @@
 // The beginning of a range, found by the maplet where it is a key that the table has
-// (docs/internals/decisions/0045-ranges-begin-at-the-maplet.md).
+// (docs/internals/OPTIMIZATIONS.md).
 #pragma once
 
 #include <cstddef>

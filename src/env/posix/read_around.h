@@ -1,5 +1,5 @@
 // Fills a system's cache that has room sooner than single misses would
-// (docs/internals/decisions/0034-a-second-miss-fetches-its-surroundings.md).
+// (docs/internals/decisions/0020-the-system-caches-what-has-no-room.md).
 #pragma once
 
 #include <cstddef>

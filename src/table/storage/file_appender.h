@@ -22,7 +22,7 @@ namespace ashlar {
 //
 // A file that stays in memory as it is on the disk is written from its image. Then any number of
 // pieces may wait for a device that is busy, and whoever appends does not
-// (docs/internals/decisions/0030-files-are-written-from-their-images.md).
+// (docs/internals/OPTIMIZATIONS.md).
 //
 // Threads: one at a time.
 class FileAppender {
