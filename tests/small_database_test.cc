@@ -245,6 +245,35 @@ TEST_F(SmallDatabase, AFaultInTheFirstWriteLosesNothing) {
   EXPECT_GT(refusals, 20);
 }
 
+TEST_F(SmallDatabase, ALackOfDescriptorsInADeferredStartPasses) {
+  sim_.record_history(true);
+  SimFault fault{.call = SimCall::kOpen, .lasting = true, .code = StatusCode::kBusy};
+  for (bool has_struck = true; has_struck; ++fault.skip) {
+    for (const bool flushes : {false, true}) {
+      SCOPED_TRACE(fault.skip);
+      ASSERT_OK(sim_.remove_tree("/db"));
+      auto database = open_resting();
+      ASSERT_OK(flushes ? database->flush() : Status());
+      database.reset();
+      database = open();
+      const uint64_t opens = sim_.calls(SimCall::kOpen);
+      sim_.inject(fault);
+      let_pass(1500ms);
+      has_struck = sim_.calls(SimCall::kOpen) > opens + fault.skip;
+      sim_.clear_faults();
+      ASSERT_OK(database->set("key", "value"));
+      const auto after = sim_.after_power_cut(fault.skip);
+      ASSERT_OK(Database::close(std::move(database)));
+      for (SimEnv* env : {&sim_, after.get()}) {
+        const auto reopened = open(*env);
+        expect_all(*reopened, 100, 0);
+        EXPECT_EQ(reopened->get("key").value_or(""), "value");
+      }
+    }
+  }
+  EXPECT_GT(fault.skip, 7U);
+}
+
 TEST_F(SmallDatabase, ASegmentThatIsLostDuringARestFailsTheNextWrite) {
   for (const bool is_replaced : {false, true}) {
     ASSERT_OK(sim_.remove_tree("/db"));

@@ -199,9 +199,9 @@ Status Recovery::note_start_of_log(uint64_t start) {
     edit.log_start = start;
     edit.last_sequence = commits_.last_sequence();
   }
-  // On a full disk the next version says so.
+  // Without space or a descriptor, the next flush records later positions.
   const Status noted = versions_.apply(std::move(edit), {}, memory_.publisher());
-  return noted.is(StatusCode::kNoSpace) ? Status() : noted;
+  return noted.is(StatusCode::kNoSpace) || noted.is(StatusCode::kBusy) ? Status() : noted;
 }
 
 }  // namespace ashlar
