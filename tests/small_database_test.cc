@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <deque>
 #include <filesystem>
 #include <functional>
 #include <latch>
@@ -274,6 +275,16 @@ TEST_F(SmallDatabase, ALackOfDescriptorsInADeferredStartPasses) {
   EXPECT_GT(fault.skip, 7U);
 }
 
+TEST_F(SmallDatabase, AStartWithoutAWriteClosesItsSegment) {
+  open_resting().reset();
+  const auto database = open();
+  let_pass(1500ms);
+  ASSERT_TRUE(sim_.is_name_taken("/db/log.ring"));
+  sim_.inject({.call = SimCall::kOpen, .code = StatusCode::kBusy, .path_part = newest_segment()});
+  EXPECT_CODE(database->set("key", "value"), kBusy);
+  EXPECT_OK(database->set("key", "value"));
+}
+
 TEST_F(SmallDatabase, ASegmentThatIsLostDuringARestFailsTheNextWrite) {
   for (const bool is_replaced : {false, true}) {
     ASSERT_OK(sim_.remove_tree("/db"));
@@ -373,10 +384,14 @@ class HangingDisk final : public SimEnv {
   HangingDisk(std::latch* hanging, std::latch* released)
       : SimEnv(1), hanging_(*hanging), released_(*released) {}
 
-  void hang() { hangs_ = true; }
+  // At the next opening of a file whose name ends so.
+  void hang(const char* suffix = ".table") {
+    suffix_ = suffix;
+    hangs_ = true;
+  }
   Result<std::unique_ptr<File>> open_file(const std::string& path,
                                           const FileOptions& options) override {
-    if (path.ends_with(".table") && hangs_.exchange(false)) {
+    if (hangs_ && path.ends_with(suffix_) && hangs_.exchange(false)) {
       hanging_.count_down();
       released_.wait();
     }
@@ -387,6 +402,7 @@ class HangingDisk final : public SimEnv {
  private:
   std::latch& hanging_;
   std::latch& released_;
+  std::string suffix_;
   std::atomic<bool> hangs_{false};
 };
 
@@ -425,6 +441,29 @@ TEST(ManyDatabases, HangingJobsDoNotStallAnotherDatabase) {
   EXPECT_GT(database->statistics().flushes, 4U);
   EXPECT_GT(database->statistics().compactions, 0U);
   EXPECT_OK(Database::close(std::move(database)));
+  released.count_down();
+}
+
+// Each start hangs, and the next begins when its turn has lapsed. A busy host only adds time.
+TEST(ManyDatabases, DeferredStartsTakeTurnsAndPassHangingOnes) {
+  constexpr int kHanging = 4;
+  std::latch hanging(kHanging);
+  std::latch released(1);
+  std::deque<HangingDisk> disks;
+  std::vector<std::unique_ptr<Database>> databases;
+  const auto open = [](Env& env) { return Database::open("/db", {.env = &env}).value(); };
+  for (int i = 0; i <= kHanging; ++i) {
+    disks.emplace_back(&hanging, &released).set_capacity(kRoomyDiskBytes);
+    ASSERT_OK(write_all(*open(disks.back()), 1, 0));
+  }
+  const auto begin = std::chrono::steady_clock::now();
+  for (int i = 0; i < kHanging; ++i) {
+    disks[i].hang("CURRENT.new");
+    databases.push_back(open(disks[i]));
+  }
+  hanging.wait();
+  EXPECT_GE(std::chrono::steady_clock::now() - begin, 1s + (kHanging - 1) * 250ms);
+  EXPECT_OK(write_all(*open(disks.back()), 1, 1));
   released.count_down();
 }
 

@@ -294,7 +294,7 @@ class Engine {
   bool may_defer_writing(Role role) const;
   Status recover(uint64_t log_limit, Role role);
   Status start_deferred_writing(const LogEnd& end);
-  void limit_deferral();
+  void limit_deferral(std::chrono::milliseconds delay);
   void start_background_work();
   Status close_log();
   void close();

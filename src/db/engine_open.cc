@@ -1,4 +1,7 @@
 // Connects the engine's parts, and opens and closes the folder.
+#include <algorithm>
+#include <atomic>
+#include <chrono>
 #include <new>
 #include <system_error>
 #include <utility>
@@ -29,6 +32,40 @@ constexpr std::chrono::seconds kMaximumDeferral{1};
 constexpr std::chrono::milliseconds kDeferredLoadingDelay{10};
 // A longer WAL is worth an opening that may remove or flush it.
 constexpr uint64_t kMaximumDeferredLogBytes = 512 << 10;
+
+// Each start takes a thread and descriptors, so those that no call waits for run one at a time in a
+// process. Nobody blocks on the turn, and it lapses if its holder's disk stalls.
+class StartTurn {
+ public:
+  StartTurn() {
+    Clock::time_point previous = taken_until.load();
+    is_held_ = previous + kLapse <= end_ && taken_until.compare_exchange_strong(previous, end_);
+  }
+  ~StartTurn() {
+    if (is_held_) taken_until.compare_exchange_strong(end_, {});
+  }
+  StartTurn(const StartTurn&) = delete;
+  StartTurn& operator=(const StartTurn&) = delete;
+
+  bool is_held() const { return is_held_; }
+  // Spaces the retries of all databases. In a race, two get the same time.
+  static std::chrono::milliseconds next_retry_delay() {
+    const Clock::time_point now = Clock::now();
+    const Clock::time_point retry = std::max(now, last_retry.load()) + kRetryInterval;
+    last_retry = retry;
+    return std::chrono::ceil<std::chrono::milliseconds>(retry - now);
+  }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  static constexpr std::chrono::milliseconds kLapse{250};
+  static constexpr std::chrono::milliseconds kRetryInterval{2};
+  static inline std::atomic<Clock::time_point> taken_until{Clock::time_point()};
+  static inline std::atomic<Clock::time_point> last_retry{Clock::time_point()};
+
+  Clock::time_point end_ = Clock::now() + kLapse;
+  bool is_held_ = false;
+};
 
 Status check_options(const Options& options) {
   ASHLAR_TRY(check_memory_budget(options.memory_budget));
@@ -210,7 +247,7 @@ Status Engine::open_folder(uint64_t log_limit, Role role) {
   if (read_only()) return {};
   if (!hosting().is_brief) scrub_.start();
   if (health_.is_deferred()) {
-    limit_deferral();
+    limit_deferral(kMaximumDeferral);
   } else {
     start_background_work();
   }
@@ -256,9 +293,13 @@ Status Engine::keep_usual_log_sizes() {
   return {};
 }
 
-void Engine::limit_deferral() {
-  tasks_.submit(Lane::kLogFiles, kMaximumDeferral, [this] {
-    if (!health_.start_writing().ok() && !health_.has_failed()) limit_deferral();
+void Engine::limit_deferral(std::chrono::milliseconds delay) {
+  tasks_.submit(Lane::kLogFiles, delay, [this] {
+    if (!health_.is_deferred() || health_.has_failed()) return;
+    const StartTurn turn;
+    if (!turn.is_held()) return limit_deferral(StartTurn::next_retry_delay());
+    if (!health_.start_writing().ok()) return limit_deferral(kMaximumDeferral);
+    log_maintenance_.close_files();
   });
 }
 

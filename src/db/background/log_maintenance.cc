@@ -70,7 +70,7 @@ void LogMaintenance::write_out(LogWriter::Reach reach) {
   }
   schedule_log_files();  // the reserve, or what there was no room for before
   // A process may write to hundreds of small databases before the first of them rests.
-  if (log_.writer()->is_small()) log_.writer()->close_files();
+  close_files();
   throttle_.update_debt();
   memtables_.work_ahead_of_writers();
 }
@@ -83,6 +83,10 @@ void LogMaintenance::schedule_log_files() {
 
 void LogMaintenance::make_files() {
   if (const Status made = log_.writer()->make_files(); !made.ok()) health_.note_write_failure(made);
+  close_files();
+}
+
+void LogMaintenance::close_files() {
   if (log_.writer()->is_small()) log_.writer()->close_files();
 }
 
@@ -125,7 +129,7 @@ void LogMaintenance::drop_unused_segments() {
     context_.log(LogLevel::kWarning, "the log was not shortened: " + shortened.to_string());
   }
   if (!log_.writer()->is_small()) return;
-  log_.writer()->close_files();
+  close_files();
   watch_free_space();
 }
 

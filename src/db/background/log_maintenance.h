@@ -49,6 +49,8 @@ class LogMaintenance {
   // The argument for LogWriter::rest(), in proportion to the data; 0 for the usual sizes.
   std::size_t small_log_bytes() const;
   void drop_unused_segments();
+  // Closes the segments of a small WAL until the next write.
+  void close_files();
   // Whether the data have shrunk since then, so that another call would free more.
   bool can_shrink() const;
   // For a database that is not idle: drops what an idle one would, and moves on to a short segment,
