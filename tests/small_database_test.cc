@@ -1,5 +1,7 @@
 // A small database: its files, its WAL after a rest or a closing, and many of them in one process.
 #include <gtest/gtest.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
@@ -501,6 +503,19 @@ TEST(ManyDatabases, ShareThreadsAndKeepFourDescriptorsEach) {
   EXPECT_TRUE(eventually([&] { return entries_in("/proc/self/task") <= threads; }));
 }
 
+TEST(ManyDatabases, TheFirstOnesCloseTheirSegmentsWhenMoreAreOpened) {
+  const TemporaryFolder folder;
+  if (std::filesystem::space(folder.path()).available < 4096 * kMiB) GTEST_SKIP() << "needs 4 GiB";
+  const auto descriptors = entries_in("/proc/self/fd");
+  std::vector<std::unique_ptr<Database>> databases;
+  for (int i = 0; i < 17; ++i) {
+    if (i == 16) std::this_thread::sleep_for(2500ms);  // the others come to rest
+    databases.push_back(Database::open(folder / std::to_string(i)).value());
+  }
+  EXPECT_TRUE(eventually(
+      [&] { return entries_in("/proc/self/fd") <= descriptors + 2 * std::ssize(databases); }));
+}
+
 #ifndef __SANITIZE_THREAD__  // it allows no new thread after a fork beside threads
 TEST(ManyDatabases, AForkedChildHasThreadsOfItsOwn) {
   const TemporaryFolder folder;
@@ -516,6 +531,25 @@ TEST(ManyDatabases, AForkedChildHasThreadsOfItsOwn) {
   expect_all(*Database::open(folder / "child").value(), 100, 1);
 }
 #endif
+
+TEST(SmallFiles, AFewDatabasesWriteAtTheDescriptorLimit) {
+  const TemporaryFolder folder;
+  rlimit usual{};
+  ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &usual), 0);
+  const rlimit low{static_cast<rlim_t>(entries_in("/proc/self/fd")) + 64, usual.rlim_max};
+  for (const bool is_reopened : {false, true}) {
+    const auto database = Database::open(folder / "db").value();
+    ASSERT_OK(is_reopened ? Status() : database->compact());  // ends with a rest
+    ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &low), 0);
+    std::vector<int> taken;
+    for (int next = dup(STDERR_FILENO); next >= 0; next = dup(STDERR_FILENO)) taken.push_back(next);
+    Status written;
+    for (int i = 0; i < 100 && written.ok(); ++i) written = write_all(*database, 1, i);
+    for (const int descriptor : taken) close(descriptor);
+    ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    EXPECT_OK(written);
+  }
+}
 
 TEST(SmallFiles, AReadOnlyOpenerKeepsTheTablesThatItsWriterRemoves) {
   const TemporaryFolder folder;

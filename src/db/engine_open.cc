@@ -245,6 +245,7 @@ Status Engine::open_folder(uint64_t log_limit, Role role) {
     memory_.schedule_loading();
   }
   if (read_only()) return {};
+  log_maintenance_.share_descriptors();
   if (!hosting().is_brief) scrub_.start();
   if (health_.is_deferred()) {
     limit_deferral(kMaximumDeferral);

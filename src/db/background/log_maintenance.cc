@@ -8,6 +8,7 @@
 #include "base/best_effort.h"
 #include "base/limits.h"
 #include "base/try.h"
+#include "env/posix/posix_env.h"
 
 namespace ashlar {
 namespace {
@@ -39,7 +40,9 @@ LogMaintenance::LogMaintenance(const Parts& parts, std::function<void()> writes_
       log_(parts.log),
       throttle_(parts.throttle),
       commits_(parts.commits),
-      writes_arrive_(std::move(writes_arrive)) {}
+      writes_arrive_(std::move(writes_arrive)),
+      descriptors_(&context_.env == real_env() && context_.hosting.threads == nullptr,
+                   [this] { closing_.try_schedule(); }) {}
 
 void LogMaintenance::attach() {
   log_.writer()->set_listener([this](LogWriter::Need need) { note_need(need); });
@@ -87,7 +90,7 @@ void LogMaintenance::make_files() {
 }
 
 void LogMaintenance::close_files() {
-  if (log_.writer()->is_small()) log_.writer()->close_files();
+  if (log_.writer()->is_small() && !descriptors_.keeps_files_open()) log_.writer()->close_files();
 }
 
 bool LogMaintenance::may_have_small_log() const {

@@ -14,6 +14,7 @@
 #include "db/memory/memtable_supply.h"
 #include "db/write/commit_pipeline.h"
 #include "db/write/write_throttle.h"
+#include "env/posix/descriptor_share.h"
 
 namespace ashlar {
 
@@ -49,8 +50,10 @@ class LogMaintenance {
   // The argument for LogWriter::rest(), in proportion to the data; 0 for the usual sizes.
   std::size_t small_log_bytes() const;
   void drop_unused_segments();
-  // Closes the segments of a small WAL until the next write.
+  // Closes the segments of a small WAL until the next write, if the process has many databases.
   void close_files();
+  // Counts this database among them, once it is open for writing.
+  void share_descriptors() { descriptors_.join(); }
   // Whether the data have shrunk since then, so that another call would free more.
   bool can_shrink() const;
   // For a database that is not idle: drops what an idle one would, and moves on to a short segment,
@@ -86,6 +89,10 @@ class LogMaintenance {
              [this] { write_out(LogWriter::Reach::kStableStorage); }};
   Task files_{tasks_, Lane::kLogFiles, Task::Rearm::kAtStart, [this] { make_files(); }};
   Task space_check_{tasks_, Lane::kLogFiles, Task::Rearm::kAtStart, [this] { check_free_space(); }};
+  Task closing_{tasks_, Lane::kLogFiles, Task::Rearm::kAtStart, [this] {
+                  if (!health_.is_deferred()) close_files();
+                }};
+  DescriptorShare descriptors_;
 };
 
 }  // namespace ashlar
