@@ -10,7 +10,7 @@
 #include <thread>
 #include <utility>
 
-#include "base/background_thread.h"
+#include "env/posix/shared_thread.h"
 #include "env/process_wide.h"
 #include "net/private_descriptor.h"
 
@@ -21,7 +21,7 @@ class ListenerWatch::Poller {
  public:
   Poller() {
     watch(stop_event_.get());
-    thread_ = start_background_thread([this] { run(); });
+    thread_ = start_shared_thread([this] { run(); });
   }
   ~Poller() {
     ::eventfd_write(stop_event_.get(), 1);

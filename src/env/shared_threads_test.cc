@@ -2,7 +2,10 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sched.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
@@ -119,6 +122,34 @@ TEST(ProcessExecutor, MergesGiveWayToTheApplicationButNotWhatWritersWaitFor) {
   constexpr int kLowest = 19;
   const int more = std::min(5, kLowest - own);
   EXPECT_THAT(board.notes, ElementsAre(more, 0, 0, more));
+}
+
+TEST(ProcessExecutor, ThreadsTakeTheSchedulingOfTheMainThread) {
+  const auto describe = [] {
+    cpu_set_t allowed{};
+    sched_getaffinity(0, sizeof(allowed), &allowed);
+    return 100 * CPU_COUNT(&allowed) + static_cast<int>(syscall(SYS_sched_getscheduler, 0));
+  };
+  Board board;
+  std::unique_ptr<Executor> executor;
+  std::thread([&] {
+    cpu_set_t one{};
+    CPU_SET(sched_getcpu(), &one);
+    EXPECT_EQ(sched_setaffinity(0, sizeof(one), &one), 0);
+    const sched_param parameters{};
+    EXPECT_EQ(pthread_setschedparam(pthread_self(), SCHED_BATCH, &parameters), 0);
+    executor = new_process_executor();
+  }).join();
+  // The first blocks the pool's first thread, so the timer thread starts one for the second.
+  for (const Lane lane : {Lane::kLog, Lane::kLogFiles}) {
+    executor->submit(lane, [&] {
+      board.add(describe());
+      board.wait_for(executor.get(), 2);
+    });
+  }
+  board.wait_for(executor.get(), 2);
+  executor->stop();
+  EXPECT_THAT(board.notes, ElementsAre(describe(), describe()));
 }
 
 TEST(ProcessExecutor, IdleLanesUseNoProcessor) {

@@ -2,11 +2,11 @@
 
 #include <pthread.h>
 
-#include "base/background_thread.h"
+#include "env/posix/shared_thread.h"
 
 namespace ashlar {
 
-TimerThread::TimerThread() : thread_(start_background_thread([this] { run(); })) {}
+TimerThread::TimerThread() : thread_(start_shared_thread([this] { run(); })) {}
 
 TimerThread::~TimerThread() {
   {

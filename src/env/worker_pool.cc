@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/background_thread.h"
+#include "env/posix/shared_thread.h"
 
 namespace ashlar {
 namespace {
@@ -87,15 +88,15 @@ bool WorkerPool::may_start_thread() const {
 
 void WorkerPool::start_first_thread() {
   const Locked lock(mutex_);
-  start_thread();
+  start_thread(start_shared_thread);
 }
 
-void WorkerPool::start_thread() {
+void WorkerPool::start_thread(std::thread (*start)(std::function<void()>)) {
   const auto exited = std::ranges::find(workers_, Worker::State::kExited, &Worker::state);
   Worker* const worker = exited != workers_.end() ? &*exited : &workers_.emplace_back();
   idle_.reserve(workers_.size());
   if (worker->thread.joinable()) worker->thread.join();
-  worker->thread = start_background_thread([this, worker] { work(worker); });
+  worker->thread = start([this, worker] { work(worker); });
   worker->state = Worker::State::kReady;
   ++thread_count_;
   ++active_count_;
@@ -103,7 +104,7 @@ void WorkerPool::start_thread() {
 
 bool WorkerPool::try_start_thread() {
   try {
-    start_thread();
+    start_thread(start_background_thread);
   } catch (const std::exception&) {
     return false;  // the existing threads do the work, and the supervisor tries again
   }

@@ -61,7 +61,7 @@ class WorkerPool {
   // Returns null if no idle worker may run now. The caller notifies the worker.
   Worker* activate_idle_worker() ASHLAR_REQUIRES(mutex_);
   bool may_start_thread() const ASHLAR_REQUIRES(mutex_);
-  void start_thread() ASHLAR_REQUIRES(mutex_);
+  void start_thread(std::thread (*start)(std::function<void()>)) ASHLAR_REQUIRES(mutex_);
   bool try_start_thread() ASHLAR_REQUIRES(mutex_);
   void work(Worker* worker);
   void run_next_task(Worker* worker) ASHLAR_REQUIRES(mutex_);
