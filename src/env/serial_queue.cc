@@ -32,7 +32,7 @@ void SerialQueue::submit_after(std::chrono::nanoseconds delay, Task task) {
 
 void SerialQueue::activate() {
   if (is_active_ || is_stopping_) return;
-  is_active_ = best_effort([this] { pool_.submit([this] { drain(); }); });
+  is_active_ = best_effort([this] { pool_.submit([this] { drain(); }, this); });
   if (!is_active_) timer_.set(Timer::Clock::now() + kActivationRetryDelay);
 }
 
@@ -71,6 +71,8 @@ void SerialQueue::stop() {
   std::deque<Task> due;
   std::multimap<Timer::Clock::time_point, Task> delayed;
   UniqueLock lock(mutex_);
+  // At the thread limit, a queued drain() could wait for another queue's stalled task.
+  if (is_active_ && pool_.withdraw(this)) is_active_ = false;
   while (is_active_) deactivated_.wait(lock.native());
   due.swap(due_);
   delayed.swap(delayed_);

@@ -38,9 +38,9 @@ std::size_t WorkerPool::thread_count() const {
   return thread_count_;
 }
 
-void WorkerPool::submit(std::function<void()> task) {
+void WorkerPool::submit(std::function<void()> task, const void* owner) {
   UniqueLock lock(mutex_);
-  tasks_.push_back(std::move(task));
+  tasks_.push_back({std::move(task), owner});
   if (Worker* const worker = activate_idle_worker()) {
     lock.unlock();
     worker->woken.notify_one();
@@ -49,6 +49,11 @@ void WorkerPool::submit(std::function<void()> task) {
   } else if (active_count_ < options_.maximum_threads) {
     supervisor_.set(Clock::now() + kSupervisionInterval);
   }
+}
+
+bool WorkerPool::withdraw(const void* owner) {
+  const Locked lock(mutex_);
+  return std::erase_if(tasks_, [owner](const Queued& queued) { return queued.owner == owner; }) > 0;
 }
 
 void WorkerPool::supervise() {
@@ -127,7 +132,7 @@ void WorkerPool::work(Worker* worker) {
 }
 
 void WorkerPool::run_next_task(Worker* worker) {
-  std::function<void()> task = std::move(tasks_.front());
+  std::function<void()> task = std::move(tasks_.front().task);
   tasks_.pop_front();
   worker->state = Worker::State::kRunning;
   worker->task_begun = Clock::now();

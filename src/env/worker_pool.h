@@ -39,7 +39,9 @@ class WorkerPool {
   // For the timer thread's creator, before the first task. Throws what std::thread throws.
   void start_first_thread();
   // The task must not throw. After std::bad_alloc it is not queued.
-  void submit(std::function<void()> task);
+  void submit(std::function<void()> task, const void* owner = nullptr);
+  // Drops the owner's tasks that have not begun, under the pool's lock. False if there were none.
+  bool withdraw(const void* owner);
 
   TimerThread& timers() const { return timers_; }
   std::size_t thread_count() const;
@@ -47,6 +49,10 @@ class WorkerPool {
  private:
   using Clock = Timer::Clock;
 
+  struct Queued {
+    std::function<void()> task;
+    const void* owner = nullptr;
+  };
   struct Worker {
     enum class State : unsigned char { kExited, kIdle, kReady, kRunning, kStalled };
 
@@ -73,7 +79,7 @@ class WorkerPool {
 
   mutable Mutex mutex_;
   std::condition_variable worker_idled_;
-  std::deque<std::function<void()>> tasks_ ASHLAR_GUARDED_BY(mutex_);
+  std::deque<Queued> tasks_ ASHLAR_GUARDED_BY(mutex_);
   std::deque<Worker> workers_ ASHLAR_GUARDED_BY(mutex_);  // those that have exited are reused
   // A stack, so that surplus workers stay idle until they exit.
   std::vector<Worker*> idle_ ASHLAR_GUARDED_BY(mutex_);

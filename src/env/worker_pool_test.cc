@@ -101,6 +101,22 @@ TEST(SerialQueue, RunsDelayedTasksWhenDueAndDropsTheRestWhenStopped) {
   EXPECT_EQ(capture.use_count(), owners);
 }
 
+TEST(SerialQueue, StopsWithoutAFreeThread) {
+  std::latch released(1);
+  std::promise<void> other_ran;
+  TimerThread timers;
+  WorkerPool pool(&timers, {.maximum_threads = 1});
+  SerialQueue queue(&pool);
+  SerialQueue other(&pool);
+  pool.submit([&] { released.wait(); });
+  queue.submit([] { ADD_FAILURE(); });
+  other.submit([&] { other_ran.set_value(); });
+  const auto stopped = std::async(std::launch::async, [&] { queue.stop(); });
+  EXPECT_EQ(stopped.wait_for(std::chrono::minutes(1)), std::future_status::ready);
+  released.count_down();
+  other_ran.get_future().wait();
+}
+
 TEST(SharedThreads, StalledLanesDoNotStopAnotherDatabase) {
   constexpr int kStalled = 8;
   std::latch released(1);
