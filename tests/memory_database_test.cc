@@ -8,6 +8,8 @@
 #include <thread>
 
 #include "ashlar/database.h"
+#include "env/memory_env.h"
+#include "env/sim/sim_env.h"
 #include "support/child_process.h"
 #include "support/expect.h"
 #include "support/temporary_folder.h"
@@ -126,6 +128,27 @@ TEST_F(MemoryDatabase, SavesCheckpointsAndBackupsToDisk) {
     EXPECT_EQ(saved->count_where("u:", "age = 30", {.plan = "index age"}).value(), 1U);
     expect_sound(*saved);
   }
+}
+
+TEST_F(MemoryDatabase, ABackupIgnoresThePermissionsOfANamesake) {
+  std::filesystem::create_directory(":memory:");
+  std::filesystem::permissions(":memory:", std::filesystem::perms::owner_all);
+  ASSERT_OK(Database::memory().value()->backup("backups"));
+  for (const auto& entry : std::filesystem::recursive_directory_iterator("backups"))
+    EXPECT_THAT(entry.path().string(), testing::Not(HasSubstr("HIDDEN-FROM")));
+}
+
+TEST_F(MemoryDatabase, ACheckpointKeepsKeysExpiredAfterTheClockWentBack) {
+  SimEnv host(1);
+  const auto memory = new_memory_env(host, 32 * kMebibyte);
+  const auto db = Database::open(kMemoryFolder, {.logger = nullptr, .env = memory.get()}).value();
+  const uint64_t start_us = host.wall_clock_us();
+  ASSERT_OK(db->set("brief", "1", {.ttl = milliseconds(100)}));
+  host.advance(milliseconds(200));
+  EXPECT_CODE(db->get("brief"), kNotFound);
+  host.set_wall_clock_us(start_us);
+  ASSERT_OK(db->checkpoint("/copy"));
+  EXPECT_CODE(Database::open("/copy", {.env = &host}).value()->get("brief"), kNotFound);
 }
 
 TEST_F(MemoryDatabase, RefusesOptionsOutOfRange) {

@@ -101,8 +101,9 @@ class BackupRun {
     return remove_unnamed();
   }
 
-  Result<BackupInfo> run(const std::string& database, const BackupSource& source) {
-    privacy_ = Privacy::of(env_, database);
+  Result<BackupInfo> run(Env& database_env, const std::string& database,
+                         const BackupSource& source) {
+    privacy_ = Privacy::of(database_env, database);
     ASHLAR_TRY(make_folders());
     ASHLAR_TRY_ASSIGN(const auto lock, env_.lock(join_path(folder_, kLockFileName)));
     ASHLAR_TRY(read_earlier());
@@ -114,7 +115,7 @@ class BackupRun {
     CheckpointInfo info;
     std::optional<uint64_t> taken_us;
     const auto place = [&](const CheckpointFile& file) {
-      if (!taken_us) taken_us = time_of_state(env_, database, info);
+      if (!taken_us) taken_us = time_of_state(database_env, database, info);
       return share(file, info.database_id);
     };
     ASHLAR_TRY(source(own->path(), place, &info));
@@ -127,7 +128,7 @@ class BackupRun {
       const std::string note = join_path(own->path(), kReplacedPrefix + name);
       ASHLAR_TRY(env_.open_file(note, {.mode = OpenMode::kCreate}).status());
     }
-    index_.taken_us = taken_us ? *taken_us : time_of_state(env_, database, info);
+    index_.taken_us = taken_us ? *taken_us : time_of_state(database_env, database, info);
     index_.last_sequence = info.last_sequence;
     index_.log_position = info.log_position;
     index_.database_id = info.database_id;
@@ -299,7 +300,7 @@ Status verify_one(Env& env, const std::string& folder, uint64_t number, const Ba
 
 Result<BackupInfo> write_backup(const Engine& engine, const std::string& folder,
                                 BackupHooks hooks) {
-  return write_backup(engine.env().env_for_copies(), engine.path(), folder,
+  return write_backup(engine.env(), engine.path(), folder,
                       [&](const std::string& own, const PlaceCheckpointFile& place,
                           CheckpointInfo* info) -> Status {
                         info->on_moment = hooks.on_moment;
@@ -310,7 +311,7 @@ Result<BackupInfo> write_backup(const Engine& engine, const std::string& folder,
 
 Result<BackupInfo> write_backup(Env& env, const std::string& database, const std::string& folder,
                                 const BackupSource& source) {
-  return BackupRun(env, folder).run(database, source);
+  return BackupRun(env.env_for_copies(), folder).run(env, database, source);
 }
 
 Status remove_backups(Env& env, const std::string& folder,

@@ -194,7 +194,8 @@ void ClockKeeper::record_in_copy(const std::string& folder, uint64_t generation,
                                  SequenceNumber last) const {
   const uint64_t expired_ms = engine_.clock().expired_until_ms();
   if (expired_ms > wall_clock_ms(engine_))
-    write_record(engine_.env(), folder, kExpiryRecordName, {expired_ms, generation, last}, true);
+    write_record(engine_.env().env_for_copies(), folder, kExpiryRecordName,
+                 {expired_ms, generation, last}, true);
 }
 
 // A scan may meet a million rising deadlines. So the records of a burst lead their deadlines by a
