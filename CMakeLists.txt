@@ -1,6 +1,11 @@
 cmake_minimum_required(VERSION 3.25)
 project(ashlar VERSION 0.6.0 LANGUAGES CXX DESCRIPTION "An embedded key-value database engine")
 
+# src/base/coding.h checks the byte order.
+if(CMAKE_SIZEOF_VOID_P LESS 8)
+  message(FATAL_ERROR "Ashlar needs a 64-bit target.")
+endif()
+
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
