@@ -1,6 +1,7 @@
 # The server: in this process on a simulated disk, and as a process of its own (tests/server/).
 if(NOT ASHLAR_SERVER)
-  list(APPEND tests_left_out same_results_test.cc format_version_test.cc server_crash_test.cc)
+  list(APPEND tests_left_out same_results_test.cc format_version_test.cc server_crash_test.cc
+    round_trips_test.cc)
   return()
 endif()
 
@@ -12,6 +13,14 @@ if(ASHLAR_SANITIZE)
   add_dependencies(sanitize-same_results ashlar_server_program)
   add_dependencies(sanitize-api ashlar_server_program)
 endif()
+
+ashlar_test(round_trips)
+target_link_libraries(round_trips_test PRIVATE ashlar_connect)
+target_link_options(round_trips_test PRIVATE
+  LINKER:--wrap=send,--wrap=recv,--wrap=fdatasync,--wrap=pwritev2)
+target_compile_definitions(round_trips_test PRIVATE
+  ASHLAR_SERVER_PROGRAM="${PROJECT_BINARY_DIR}/tools/ashlar-server")
+add_dependencies(round_trips_test ashlar_server_program)
 
 ashlar_test(format_version)
 target_link_libraries(format_version_test PRIVATE ashlar_server)

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "api/database_internals.h"
+#include "base/coding.h"
 #include "connect/session.h"
 #include "db/engine.h"
 #include "env/sim/sim_env.h"
@@ -103,6 +104,71 @@ TEST_F(Receipts, SurviveAPowerLossExactlyIfTheirWriteDoes) {
     EXPECT_GE(check_receipts(*env_.after_power_cut(2), number), durable);
     EXPECT_EQ(check_receipts(*env_.after_kill(3), number), number);
   }
+}
+
+// Adds 10 to "n" just before the first commit that passes.
+struct Intruder final : CommitRelay {
+  explicit Intruder(Database& its_database) : database(its_database) {}
+  Status commit(CommitGate* gate, Commit* commit) override {
+    if (++commits == 1) ASHLAR_TRY(database.increment("n", 10).status());
+    return DatabaseInternals::engine(database).write_directly(gate, commit);
+  }
+
+  Database& database;
+  int commits = 0;
+};
+
+// [SHARE-2] [TXN-9]
+TEST_F(Receipts, HoldTheAnswerOfAWriteThatItsCommitHasMadeAgain) {
+  ASSERT_TRUE(*store_.enable());
+  ASSERT_TRUE(db_->sync().ok());
+  env_.forget_history();
+  Intruder intruder(*db_);
+  DatabaseInternals::engine(*db_).set_relay(&intruder);
+  const Result<Answer> answer =
+      store_.write({.method = Method::kIncrement, .key = "n", .number = 1, .receipt = {1, 1}});
+  DatabaseInternals::engine(*db_).set_relay(nullptr);
+  EXPECT_EQ(*rpc::value_in<int64_t>(answer), 11);
+  EXPECT_EQ(intruder.commits, 2);  // so there was no second attempt
+  ASSERT_TRUE(db_->sync().ok());
+  SimRandom random(1);
+  SimCrash crash = env_.crash_points();
+  for (std::size_t at = 0; at <= crash.operation_count(); ++at) {
+    crash.advance_to(at);
+    const auto after = env_.restart(crash.image(crash.random_fates(&random)), 1);
+    const auto db = open_on(*after);
+    const std::string sum = db->get("n").value_or("0");
+    const auto found = rpc::value_in<int64_t>(ReceiptStore(*db, FolderRole::kNone).find({1, 1}));
+    EXPECT_EQ(found.value_or(0), sum == "11" ? 11 : 0);
+    EXPECT_TRUE(sum == "11" || (at < crash.operation_count() && (sum == "0" || sum == "10")));
+  }
+}
+
+// [QUEUE-1]
+TEST_F(Receipts, AreNotWrittenForACommitBehindAQueuedCallThatFails) {
+  const TransactionOptions options;
+  const auto commit_after = [&](const Call& last, std::size_t cut_bytes) {
+    std::string queued;
+    for (const Call& call : {Call{.method = Method::kBegin, .transaction = &options},
+                             Call{.method = Method::kSet, .key = "a", .value = "1"}, last}) {
+      std::string request;
+      encode(Request{.object = 7, .call = call}, &request);
+      append_prefixed(&queued, request);
+    }
+    queued.resize(queued.size() - cut_bytes);
+    Session session(*db_, store_);
+    const Reply reply = session.serve(
+        {.object = 7, .call = {.method = Method::kCommit, .receipt = {1, 1}}, .queued = queued},
+        {});
+    EXPECT_FALSE(session.has_objects());
+    EXPECT_EQ(store_.find({1, 1}).ok(), reply.kind == Reply::Kind::kAnswer);
+    return *db_->count();
+  };
+  const Call sound{.method = Method::kReplace, .key = "a", .value = "2"};
+  EXPECT_EQ(commit_after({.method = Method::kReplace, .key = "none"}, 0), 0U);
+  EXPECT_EQ(commit_after({.method = Method::kRollbackTo, .key = "none"}, 0), 0U);
+  EXPECT_EQ(commit_after(sound, 1), 0U);
+  EXPECT_EQ(commit_after(sound, 0), 1U);
 }
 
 }  // namespace

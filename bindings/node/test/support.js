@@ -36,11 +36,16 @@ function newFolder() {
   return path.join(scratch, String(++folders));
 }
 
-async function startServer(folder, ...flags) {
+function startServer(folder, ...flags) {
+  return startServerWith({}, folder, ...flags);
+}
+
+async function startServerWith(variables, folder, ...flags) {
   // A sanitized server has its own copy of the runtime that Node preloads.
-  const env = { ...process.env, LD_PRELOAD: "" };
+  const env = { ...process.env, LD_PRELOAD: "", ...variables };
+  const durability = flags.includes("--durability") ? [] : ["--durability", "process"];
   const server = spawn(process.env.ASHLAR_SERVER, ["--dir", folder, "--port", "0", "--admin-port",
-    "0", "--memory", "64M", "--durability", "process", ...flags], { stdio: "ignore", env });
+    "0", "--memory", "64M", ...durability, ...flags], { stdio: "ignore", env });
   const exited = once(server, "exit");
   servers.add(server);
   const file = path.join(folder, "SERVER");
@@ -65,10 +70,11 @@ async function freePorts(count) {
 }
 
 // A cluster of one node with four shards. Its gateway holds requests until they have a leader.
-async function startGateway(folder) {
+async function startGateway(folder, variables = {}) {
   const [clusterPort, gatewayPort] = await freePorts(2);
   fs.writeFileSync(`${folder}.secret`, "a secret for tests\n");
-  const node = await startServer(folder, "--shards", "4", "--cluster-port",
+  const env = { ...variables, ASHLAR_COUNTED_PORT: gatewayPort };
+  const node = await startServerWith(env, folder, "--shards", "4", "--cluster-port",
     clusterPort, "--cluster-init", `127.0.0.1:${clusterPort}`, "--cluster-secret-file",
     `${folder}.secret`, "--gateway-port", gatewayPort);
   return { ...node, location: `redis://127.0.0.1:${gatewayPort}` };
@@ -116,6 +122,6 @@ function runScript(main, ...args) {
 }
 
 module.exports = {
-  MODE, ON_SERVER, SMALL, keepFoldersInMemory, newFolder, runScript, scriptOf, startHolder,
-  startServer, withDatabase, withTarget,
+  MODE, ON_SERVER, SMALL, keepFoldersInMemory, newFolder, runScript, scriptOf, startGateway,
+  startHolder, startServer, startServerWith, withDatabase, withTarget,
 };
