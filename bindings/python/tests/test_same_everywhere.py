@@ -117,9 +117,10 @@ def followed(db, value):
     return list(items), [(each.key, each.value) for each in feed.poll(TIMEOUT_SECONDS).changes]
 
 
-def expand(text, generator):
+def expand(text, generator, words=WORDS):
     def choose(word):
-        return expand(generator.choice(WORDS[word[1]]), generator) if word[1] in WORDS else word[0]
+        choices = words.get(word[1])
+        return expand(generator.choice(choices), generator, words) if choices else word[0]
 
     return re.sub(r"\$([a-z]+)", choose, text)
 
