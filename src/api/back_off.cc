@@ -9,16 +9,23 @@ namespace ashlar {
 namespace {
 
 constexpr int kConflictsBeforeTurn = 5;
+constexpr uint64_t kLongestPauseUs = 20'000;
 
 }  // namespace
 
 // Random, so that transactions that met once do not meet again (as in Ethernet's back-off). It
 // grows fast, because a pause that is shorter than the winner's commit only wastes an attempt.
 std::chrono::microseconds pause_after(int conflicts, Env& env) {
-  constexpr uint64_t kLongestPauseUs = 20'000;
   const uint64_t limit =
       std::min(kLongestPauseUs, uint64_t{10} << (3 * std::clamp(conflicts, 0, 4)));
   return std::chrono::microseconds(env.random() % limit);
+}
+
+std::chrono::microseconds pause_after_remote(int conflicts, std::chrono::nanoseconds attempt,
+                                             Env& env) {
+  if (conflicts >= kConflictsBeforeTurn) return {};
+  const uint64_t limit = static_cast<uint64_t>(attempt.count() / 1000 + 1) << conflicts;
+  return std::chrono::microseconds(env.random() % std::min(limit, kLongestPauseUs));
 }
 
 // An attempt that takes longer needs a longer turn.

@@ -673,6 +673,7 @@ Status Database::run_attempts(const TransactionOptions& options,
   ASHLAR_TRY(require_unbound());
   Env& env = engine_ != nullptr ? engine_->env() : *real_env();
   for (int conflicts = 0;; env.sleep(ashlar::pause_after(++conflicts, env))) {
+    const uint64_t begun_ns = engine_ == nullptr ? env.monotonic_ns() : 0;
     Transaction transaction = begin_attempt(conflicts, conflicts == kMostConflicts, options);
     // A body that writes through the database must not wait for its own turn.
     if (const auto& state = DatabaseInternals::state(transaction)) state->lend_turn();
@@ -682,6 +683,11 @@ Status Database::run_attempts(const TransactionOptions& options,
     if (done.is(StatusCode::kConflict))
       parts_->usage->warn_of(check_conflict(done.message(), outside.keys()));
     if (!done.is(StatusCode::kConflict) || conflicts == kMostConflicts) return done;
+    transaction.rollback();
+    if (engine_ == nullptr) {
+      const std::chrono::nanoseconds attempt(env.monotonic_ns() - begun_ns);
+      env.sleep(pause_after_remote(conflicts + 1, attempt, env));
+    }
   }
 }
 

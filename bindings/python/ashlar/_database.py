@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import os
 import pathlib
+import random
 import re
 import time
 from collections.abc import Callable
@@ -24,6 +25,8 @@ from ._warnings import ConnectWarning, PathWarning, warn
 
 T = TypeVar("T")
 
+CONFLICTS_BEFORE_TURN = 5
+LONGEST_PAUSE_SECONDS = 0.02
 LOCK_POLL_SECONDS = 0.02
 MEMORY_TARGET = ":memory:"
 PASSWORD_IN_URL = re.compile(rb"://[^:]*:.+@|[?&]password=", re.DOTALL)
@@ -226,6 +229,7 @@ class Database(Documents):
         self._require_no_transaction()
         conflicts = 0
         while True:
+            start = time.monotonic()
             attempt = self._begin_attempt(conflicts, conflicts >= retries, isolation, False,
                                           durability, timeout)
             try:
@@ -240,7 +244,12 @@ class Database(Documents):
                 if conflicts >= retries:
                     raise
             conflicts += 1
-            time.sleep(self._pause_after(conflicts))  # gevent lets other greenlets run meanwhile
+            # As in C++: rivals in other processes take as long as this attempt, and the next ones
+            # ask for the write turn. gevent lets other greenlets run meanwhile.
+            is_spread = self._arguments is not None and conflicts < CONFLICTS_BEFORE_TURN
+            spread = (time.monotonic() - start) * 2**conflicts if is_spread else 0
+            time.sleep(self._pause_after(conflicts)
+                       + random.SystemRandom().uniform(0, min(spread, LONGEST_PAUSE_SECONDS)))
 
     def snapshot(self) -> Snapshot:
         snapshot = Snapshot()
