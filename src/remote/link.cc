@@ -4,15 +4,11 @@
 #include <thread>
 #include <utility>
 
-#include "api/back_off.h"
-#include "base/mutants.h"
 #include "base/try.h"
 #include "base/wait_limit.h"
 #include "client/address_book.h"
-#include "env/posix/posix_env.h"
 #include "remote/handles.h"
 #include "remote/server_errors.h"
-#include "remote/write_queue.h"
 
 namespace ashlar::remote {
 namespace {
@@ -22,9 +18,6 @@ using std::chrono::milliseconds;
 // A short wait is seen through after Control-C, so that the outcome of a write is known.
 constexpr milliseconds kInterruptGrace{1000};
 constexpr milliseconds kFailoverPoll{50};
-constexpr int kMostNodesTried = 5;
-// On a folder these calls never fail with a conflict, so the limit is far beyond a busy key's.
-constexpr int kMostConflicts = 1000;
 
 Request keyed_request(Words words, bool is_read) {
   const int slot = redis::hash_slot(words[1]);
@@ -33,24 +26,6 @@ Request keyed_request(Words words, bool is_read) {
 
 Request select_request(int database) {
   return {.words = {"SELECT", std::to_string(database)}, .is_repeatable = true};
-}
-
-bool has_write(std::span<const Request> requests) {
-  return !std::ranges::all_of(requests, &Request::is_repeatable);
-}
-
-Status no_open_transaction() {
-  return Status::invalid_argument("this thread has no transaction open");
-}
-
-// For a failure of the router, which reports a write that may have been executed as a reply.
-Status without_effect(const Status& status) {
-  const bool is_plain = status.is(StatusCode::kIoError) && status.subcode() == StatusSubcode::kNone;
-  return is_plain ? unreachable(status.message()) : status;
-}
-
-Status shard_has_moved() {
-  return Status::conflict("the shard's leader has changed; run the transaction again");
 }
 
 }  // namespace
@@ -76,6 +51,10 @@ Request long_read(Words words) {
 
 Request long_write(Words words) {
   return {.words = std::move(words), .is_slow = true};
+}
+
+bool has_write(std::span<const Request> requests) {
+  return !std::ranges::all_of(requests, &Request::is_repeatable);
 }
 
 Link::Link(Settings settings) : settings_(std::move(settings)), selected_(database()) {
@@ -330,346 +309,6 @@ Status Link::in_database(int database, const std::function<Status()>& use) {
   if (status.ok()) status = use();
   selected_ = before;
   return status;
-}
-
-// A node's port refuses the keys of other slots, which programs rely on.
-bool Link::can_queue(std::span<const Request> requests) const {
-  const OpenTransaction& open = *transaction_;
-  return open.may_queue && open.failure.ok() &&
-         std::ranges::all_of(requests, [&](const Request& request) {
-           return request.followers.empty() &&
-                  (!is_cluster() || (open.has_key && request.slot == open.slot));
-         });
-}
-
-// A request's followers need no MULTI here.
-void Link::post(std::span<const Request> requests) {
-  for (const Request& request : requests) {
-    pinned_->send(request.words);
-    for (const Words& words : request.followers) pinned_->send(words);
-  }
-}
-
-// A request's reply is the first error of its commands, or else the last reply.
-Result<std::vector<Reply>> Link::receive(std::span<const Request> requests) {
-  std::vector<Reply> replies;
-  for (const Request& request : requests) {
-    Reply& reply = replies.emplace_back();
-    for (std::size_t i = 0; i <= request.followers.size(); ++i) {
-      ASHLAR_TRY_ASSIGN(Reply next, pinned_->receive(request.is_slow));
-      if (!client::is_error(reply)) reply = std::move(next);
-    }
-  }
-  return replies;
-}
-
-Result<std::vector<Reply>> Link::send_pinned(std::span<const Request> requests) {
-  post(requests);
-  return receive(requests);
-}
-
-// The next attempt begins at once, and then waits for the server or reports its refusal.
-Status Link::check_late_begin(OpenTransaction& open, const Result<Reply>& reply) {
-  open.has_begun = true;
-  const Status status = reply.ok() ? status_of(*reply) : reply.status();
-  if (status.ok()) return {};
-  leave_gateway(reply.status(), {}, pinned_.get());
-  note_queue_failure();
-  const bool is_final = status.is(StatusCode::kAborted) || WaitLimit::left().count() <= 0;
-  return lose(open, is_final ? status.code() : StatusCode::kConflict, status.message());
-}
-
-Status Link::begin_late(OpenTransaction& open) {
-  return open.has_begun ? Status() : check_late_begin(open, send_begin(open.preamble.front()));
-}
-
-// [QUEUE-1]
-Status Link::receive_queued(OpenTransaction& open) {
-  for (const Request& request : open.queue) {
-    ASHLAR_TRY_ASSIGN(const Reply reply, pinned_->receive(request.is_slow));
-    if (!client::is_error(reply)) continue;
-    const Status status = status_of(reply);
-    if (client::error_kind(reply) == client::ErrorKind::kTransactionExpired)
-      return lose(open, status.code(), status.message());
-    if (!status.is(StatusCode::kConflict)) note_queue_failure();
-    return lose(open, StatusCode::kConflict, status.message());
-  }
-  open.queue.clear();
-  return {};
-}
-
-// Only reads travel with ASH.BEGIN. If it failed, writes would commit one by one.
-Result<std::vector<Reply>> Link::send_after_queue(OpenTransaction& open,
-                                                  std::span<const Request> requests) {
-  if (!open.has_begun && open.queue.empty() && !has_write(requests)) {
-    pinned_->send(open.preamble.front());
-    post(requests);
-    may_leave_ = true;
-    const Result<Reply> begun = pinned_->receive(requests.front().is_slow);
-    may_leave_ = false;
-    ASHLAR_TRY(check_late_begin(open, begun));
-    return receive(requests);
-  }
-  ASHLAR_TRY(begin_late(open));
-  post(open.queue);
-  post(requests);
-  ASHLAR_TRY(receive_queued(open));
-  return receive(requests);
-}
-
-// Waits for a failover if need be.
-Status Link::find_leader_for(const Request& request) {
-  const Request probe = request.slot < 0 ? long_read({"ASH.PREFIX", "", "LIMIT", "1", "KEYSONLY"})
-                                         : key_read({"EXISTS", request.words[1]});
-  ASHLAR_TRY_ASSIGN(const Reply reply, router_->call(probe));
-  return client::is_worth_retrying(reply) ? status_of_reply(reply, settings_.url.place())
-                                          : Status();
-}
-
-Status Link::move_to_node_of(const Request& request, const OpenTransaction& open) {
-  if (pinned_ != nullptr) {
-    const Result<Reply> ended = pinned_->call({"ASH.ROLLBACK"});
-    if (ended.ok() && !client::is_error(*ended)) router_->give_back(std::move(pinned_));
-  }
-  ASHLAR_TRY_ASSIGN(pinned_, router_->take_connection(request.slot));
-  ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, pinned_->pipeline(open.preamble));
-  return status_of(replies.front());
-}
-
-Result<std::vector<Reply>> Link::run_in(OpenTransaction& open, std::span<const Request> requests) {
-  ASHLAR_TRY(open.failure);
-  open.has_written = open.has_written || has_write(requests);
-  Result<std::vector<Reply>> replies = send_after_queue(open, requests);
-  ASHLAR_TRY(open.failure);
-  for (int tried = 1; !open.has_key && tried < kMostNodesTried && is_cluster(); ++tried) {
-    const bool is_elsewhere = replies.ok() ? client::is_worth_retrying(replies->front())
-                                           : replies.status().is(StatusCode::kIoError);
-    if (!is_elsewhere) break;
-    // As a conflict, a cluster that is down would be waited for again in each attempt.
-    if (const Status found = find_leader_for(requests.front()); !found.ok())
-      return lose(open, found.code(), found.message());
-    const Status moved = move_to_node_of(requests.front(), open);
-    replies = moved.ok() ? send_pinned(requests) : moved;
-  }
-  if (replies.ok() && leave_replica(*replies, pinned_.get()))
-    return lose(open, StatusCode::kConflict, "the primary has changed");
-  if (replies.ok() && leave_gateway({}, *replies, pinned_.get()))
-    return lose(open, StatusCode::kConflict, "the gateway is cut off");
-  if (replies.ok()) {
-    if (open.has_key || requests.empty()) return replies;
-    const std::string& command = requests.front().words.front();
-    open.has_key = command != "ASH.SAVEPOINT" && command != "ASH.ROLLBACK";
-    open.slot = requests.front().slot;
-    return replies;
-  }
-  const bool is_lost = replies.status().is(StatusCode::kIoError);
-  return lose(open, is_lost ? code_of_lost(open) : replies.status().code(),
-              replies.status().message());
-}
-
-Status Link::lose(OpenTransaction& open, StatusCode code, std::string_view cause) {
-  pinned_.reset();
-  open.failure = {code,
-                  std::string(cause) + "; the transaction is lost, and none of it is written"};
-  return open.failure;
-}
-
-Result<Reply> Link::try_begin(const Words& words) {
-  if (pinned_ != nullptr && pinned_->is_usable() && !pinned_->is_outdated()) {
-    Result<Reply> reply = pinned_->call(words);
-    const bool has_others = is_cluster() || (!settings_.url.fallbacks.empty() && !is_gateway_);
-    if (!reply.status().is(StatusCode::kIoError) || !has_others) return reply;
-  }
-  pinned_.reset();
-  accepted_begin_.clear();
-  is_server_older_ = false;
-  refused_shortcuts_.clear();
-  ASHLAR_TRY_ASSIGN(pinned_, router_->connect_for({.words = {"PING"}, .is_repeatable = true}));
-  return pinned_->call(words);
-}
-
-Result<Reply> Link::send_begin(const Words& words) {
-  for (std::size_t tried = 0;; ++tried) {
-    may_leave_ = true;
-    Result<Reply> reply = try_begin(words);
-    may_leave_ = false;
-    const auto received =
-        reply.ok() ? std::span<const Reply>(&*reply, 1) : std::span<const Reply>();
-    if (tried > settings_.url.fallbacks.size() ||
-        !leave_gateway(reply.status(), received, pinned_.get()))
-      return reply;
-    pinned_.reset();
-  }
-}
-
-Words Link::begin_command(const TransactionOptions& options, Reads reads,
-                          bool wants_sequence) const {
-  Words words = {"ASH.BEGIN"};
-  if (options.isolation == Isolation::kSnapshot) words.emplace_back("SNAPSHOT");
-  if (options.immediate_uniqueness) words.emplace_back("IMMEDIATE");
-  if (!turn_id_.empty()) words.insert(words.end(), {"TURN", turn_id_});
-  if (options.read_only && (takes_snapshots() || is_gateway_)) words.emplace_back("READONLY");
-  if (wants_sequence) words.emplace_back("SEQUENCE");
-  if (is_gateway_ && reads != Reads::kWithFeed)
-    words.emplace_back(reads == Reads::kDeferred ? "DEFERRED" : "NOFEED");
-  return words;
-}
-
-Status Link::begin(const TransactionOptions& options, Reads reads, uint64_t* sequence) {
-  return begin_now(begin_command(options, reads, sequence != nullptr), options, sequence);
-}
-
-Status Link::begin_now(Words words, const TransactionOptions& options, uint64_t* sequence) {
-  Result<Reply> reply = send_begin(words);
-  const auto is_refused = [&] { return reply.ok() && is_untagged(status_of(*reply)); };
-  // A server of release 0.5.0 lacks the first of these, and a gateway of 0.3.0 the others too.
-  for (const std::string_view option : {"REBASE", "DEFERRED", "NOFEED"}) {
-    if (words.back() != option || !is_refused()) continue;
-    words.pop_back();
-    reply = send_begin(words);
-    is_server_older_ = is_server_older_ || !is_refused();
-  }
-  // A server of release 0.2.0 has only SNAPSHOT and IMMEDIATE.
-  const std::size_t required = 1U + (options.isolation == Isolation::kSnapshot ? 1U : 0U) +
-                               (options.immediate_uniqueness ? 1U : 0U);
-  if (words.size() > required && is_refused()) {
-    words.resize(required);
-    reply = send_begin(words);
-    is_server_older_ = is_server_older_ || !is_refused();
-  }
-  ASHLAR_TRY(without_effect(reply.status()));
-  ASHLAR_TRY(status_of(*reply));
-  if (sequence != nullptr) *sequence = static_cast<uint64_t>(reply->number);
-  if (words.back() == "REBASE" || is_server_older_) accepted_begin_ = words;
-  transaction_ = {options, {std::move(words)}};
-  return {};
-}
-
-// A server of release 0.3.0 has no turns, and a user may lack the permission.
-bool Link::request_turn(milliseconds time) {
-  const Result<Reply> reply = router_->call(
-      {.words = {"ASH.TURN", turn_id_, std::to_string(time.count())}, .is_repeatable = true});
-  return reply.ok() && reply->number == 1;
-}
-
-void Link::end_turn() {
-  if (std::exchange(has_turn_, false)) request_turn({});
-  turn_id_.clear();
-}
-
-Status Link::begin_attempt(const rpc::Attempt& attempt, const TransactionOptions& options) {
-  const milliseconds turn = turn_after(attempt.conflicts);
-  if (turn.count() > 0) {
-    turn_id_ = std::to_string(1 + real_env()->random() % INT64_MAX);
-    has_turn_ = request_turn(turn);  // ASH.BEGIN names it in any case [TXN-7]
-  }
-  // The reads of a deferred transaction can conflict, so it might never get to its end.
-  const bool is_deferred = attempt.conflicts == 0 || attempt.conflicts == 1;
-  Words words = begin_command(options, is_deferred ? Reads::kDeferred : Reads::kAtCut, false);
-  // On a node's port, the transaction may move to a node of an older release.
-  if (attempt.rebases && !is_server_older_ && !is_cluster()) words.emplace_back("REBASE");
-  const bool may_wait = attempt.may_queue && turn.count() == 0 && !is_cluster() &&
-                        !accepted_begin_.empty() && pinned_ != nullptr && pinned_->is_usable() &&
-                        !pinned_->is_outdated() && (!is_server_older_ || words == accepted_begin_);
-  if (may_wait) {
-    transaction_ = {.options = options, .preamble = {std::move(words)}, .has_begun = false};
-  } else if (Status status = begin_now(std::move(words), options, nullptr); !status.ok()) {
-    end_turn();
-    return status;
-  }
-  transaction_->may_queue = attempt.may_queue;
-  transaction_->rebases = transaction_->preamble.front().back() == "REBASE";
-  return {};
-}
-
-Status Link::send_queue() {
-  if (!transaction_) return no_open_transaction();
-  if (transaction_->queue.empty()) return {};
-  // The queue stays if one of its writes has failed, or may have.
-  return run_in(*transaction_, {}).status();
-}
-
-Status Link::commit(Words clauses) {
-  Status status = send_commit(std::move(clauses));
-  end_turn();
-  return status;
-}
-
-Status Link::send_commit(Words clauses) {
-  if (!transaction_) return no_open_transaction();
-  OpenTransaction& open = *transaction_;
-  if (!open.queue.empty()) (void)begin_late(open);
-  // A server that lacks REBASE lacks IFOK too.
-  if (!open.rebases) (void)send_queue();
-  OpenTransaction ended = *std::exchange(transaction_, std::nullopt);
-  ASHLAR_TRY(ended.failure);
-  if (!ended.has_begun) return {};
-  if (!pinned_->is_usable()) {
-    return {code_of_lost(ended),
-            "the server has closed the connection; none of the transaction is written"};
-  }
-  clauses.insert(clauses.begin(), "ASH.COMMIT");
-  if (!ended.queue.empty() && !ASHLAR_MUTANT("commit-after-failed-write"))
-    clauses.insert(clauses.end(), {"IFOK", std::to_string(ended.queue.size())});
-  post(ended.queue);
-  pinned_->send(clauses);
-  const Status received = receive_queued(ended);
-  ASHLAR_TRY(ended.failure);
-  const Result<Reply> reply = received.ok() ? pinned_->receive() : received;
-  if (reply.ok() && !client::is_error(*reply)) return {};
-  // A refused ASH.COMMIT may leave the transaction open.
-  std::unique_ptr<client::Connection> used;
-  if (!reply.ok() || client::error_kind(*reply) != client::ErrorKind::kConflict) used.swap(pinned_);
-  if (reply.ok() && leave_replica({&*reply, 1}, used.get()))
-    return Status::conflict("the primary has changed; run the transaction again");
-  // Without reads, this was its first request that needed the cluster.
-  if (reply.ok() && client::error_kind(*reply) == client::ErrorKind::kClusterDown)
-    leave_gateway({}, {&*reply, 1}, used.get());
-  if (reply.ok()) return client::is_worth_retrying(*reply) ? shard_has_moved() : status_of(*reply);
-  const std::string cause(reply.status().message());
-  if (!ended.has_written) return {code_of_lost(ended), cause};
-  return {StatusCode::kUncertain, "the commit may or may not have taken effect: " + cause};
-}
-
-Status Link::rollback() {
-  const std::optional<OpenTransaction> ended = std::exchange(transaction_, std::nullopt);
-  if (!ended) return no_open_transaction();
-  end_turn();
-  if (pinned_ == nullptr || !ended->has_begun) return {};
-  const Result<Reply> reply = pinned_->call({"ASH.ROLLBACK"});
-  if (!reply.ok() || client::is_error(*reply)) pinned_.reset();  // which rolls back too
-  return {};
-}
-
-Status Link::control(Words words) {
-  if (!transaction_) return no_open_transaction();
-  OpenTransaction& open = *transaction_;
-  ASHLAR_TRY(call({.words = words, .is_repeatable = true}).status());
-  if (!open.has_key && is_cluster()) open.preamble.push_back(std::move(words));
-  return {};
-}
-
-Status Link::savepoint(std::string_view name) {
-  return control({"ASH.SAVEPOINT", std::string(name)});
-}
-
-Status Link::rollback_to(std::string_view name) {
-  return untagged_as(StatusCode::kNotFound, control({"ASH.ROLLBACK", "TO", std::string(name)}));
-}
-
-Status Link::transact(const std::function<Status()>& body) {
-  if (transaction_) return body();
-  for (int conflicts = 0;; ++conflicts) {
-    ASHLAR_TRY(begin_attempt({conflicts}, {}));
-    Status status = body();
-    if (status.ok()) {
-      status = commit();
-    } else {
-      (void)rollback();
-    }
-    if (!status.is(StatusCode::kConflict) || conflicts == kMostConflicts) return status;
-    std::this_thread::sleep_for(Database::pause_after(conflicts + 1));
-  }
 }
 
 }  // namespace ashlar::remote

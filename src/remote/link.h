@@ -30,6 +30,7 @@ Request atomic_write(std::vector<Words> commands);
 // For a command without a key, which may take long.
 Request long_read(Words words);
 Request long_write(Words words);
+bool has_write(std::span<const Request> requests);
 
 // Errors are those of status_of_reply() and client::Router.
 // Requests that are not repeatable count as writes.

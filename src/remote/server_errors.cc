@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/status_subcode.h"
+#include "remote/endpoint.h"
 
 namespace ashlar::remote {
 namespace {
@@ -72,6 +73,15 @@ bool may_be_too_large(const Status& failure) {
 
 Status untagged_as(StatusCode code, const Status& status) {
   return is_untagged(status) ? Status(code, std::string(status.message())) : status;
+}
+
+Status without_effect(const Status& status) {
+  const bool is_plain = status.is(StatusCode::kIoError) && status.subcode() == StatusSubcode::kNone;
+  return is_plain ? unreachable(status.message()) : status;
+}
+
+Status shard_has_moved() {
+  return Status::conflict("the shard's leader has changed; run the transaction again");
 }
 
 Status unexpected_reply() {

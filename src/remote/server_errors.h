@@ -18,9 +18,12 @@ bool may_be_too_large(const Status& failure);
 // For a request whose plain ERR can have only one cause.
 Status untagged_as(StatusCode code, const Status& status);
 
-// For a reply that has not the form which its command promises.
 // Whether the server lacks the command, or the user may not run it with any arguments.
 bool refuses_command(const Status& failure);
+// For a failure of the router, which reports a write that may have been executed as a reply.
+Status without_effect(const Status& status);
+Status shard_has_moved();
+// For a reply that has not the form which its command promises.
 Status unexpected_reply();
 
 }  // namespace ashlar::remote
