@@ -164,6 +164,7 @@ TEST_F(DiskFaults, AReplayLeavesNoFileBehindWhereverItFlushes) {
       ASSERT_OK(database_->write(batch, fast));
     }
     ASSERT_OK(reopen_after_kill());
+    database_.reset();  // removes the reserve, but no file that the replay has left
     for (const std::string& path : sim_->files_below("/db")) {
       if (!path.ends_with(".log")) continue;
       EXPECT_NE(sim_->contents(path)->substr(0, 64), std::string(64, '\0')) << path;

@@ -30,6 +30,8 @@ using namespace std::chrono_literals;
 
 constexpr uint64_t kKiB = 1 << 10;
 constexpr uint64_t kMiB = 1 << 20;
+constexpr uint64_t kBytesPerDeletion = 4 * kKiB;  // of the reserve, for each key
+constexpr uint64_t kRestingBytes = 100 * kKiB + 100 * kBytesPerDeletion;
 constexpr uint64_t kRoomyDiskBytes = uint64_t{100} << 30;
 
 std::string key_of(int number) {
@@ -97,7 +99,7 @@ TEST_F(SmallDatabase, RestsInSmallFilesAndGrowsAgain) {
   for (const uint64_t budget : {256 * kMiB, uint64_t{Options::kMinimumMemoryBudget}}) {
     options_.memory_budget = budget;
     auto database = open_resting();
-    EXPECT_LE(sim_.used_bytes(), 128 * kKiB);
+    EXPECT_LE(sim_.used_bytes(), kRestingBytes);
     ASSERT_OK(write_all(*database, 10'000, 1));
     let_pass(3s);
     EXPECT_GT(sim_.used_bytes(), kMiB);
@@ -114,7 +116,7 @@ TEST_F(SmallDatabase, OccasionalWritesKeepItSmallAndSeldomFlush) {
   for (int version = 1; version <= 100; ++version) {
     ASSERT_OK(database->set(key_of(0), value_of(0, version)));
     let_pass(3s);
-    ASSERT_LE(sim_.used_bytes(), 256 * kKiB);
+    ASSERT_LE(sim_.used_bytes(), kRestingBytes + 128 * kKiB);
   }
   EXPECT_LE(database->statistics().flushes - flushes, 8U);
   expect_all(*database, 1, 100);
@@ -130,7 +132,7 @@ TEST_F(SmallDatabase, ShedsRewrittenEntriesWhenItRestsOrCloses) {
     } else {
       let_pass(3s);
     }
-    EXPECT_LE(sim_.used_bytes(), closes ? 200 * kKiB : 512 * kKiB);
+    EXPECT_LE(sim_.used_bytes(), closes ? 200 * kKiB : 3 * kMiB + 512 * kKiB);
     database.reset();
     database = open();
     EXPECT_EQ(database->statistics().memtable_entries, 0U);
@@ -152,7 +154,7 @@ TEST_F(SmallDatabase, ShedsExpiredEntriesThatNobodyReads) {
   let_pass(10s);
   expect_all(*database, 20'000, 0);
   let_pass(20s);
-  EXPECT_LE(sim_.used_bytes(), 128 * kKiB);
+  EXPECT_LE(sim_.used_bytes(), 448 * kKiB);  // of which the least reserve has 320
   EXPECT_EQ(database->get("lasting").value(), "value");
 }
 
@@ -201,6 +203,8 @@ TEST_F(SmallDatabase, AnyCallMayBeTheFirstAfterOpeningAndFindTheDiskFull) {
   for (const auto& call : calls) {
     ASSERT_OK(sim_.remove_tree("/db"));
     ASSERT_OK(write_all(*open(), 100, 0));
+    sim_.inject(
+        {.call = SimCall::kAllocate, .code = StatusCode::kNoSpace});  // no ring, as by a quota
     auto database = open();
     ASSERT_FALSE(sim_.is_name_taken("/db/log.ring"));
     sim_.set_capacity(0);
@@ -316,13 +320,88 @@ TEST_F(SmallDatabase, TakesItsFullReserveBeforeAFastWriterFillsTheDisk) {
     sim_.set_capacity(gibibytes << 30);
     ASSERT_OK(sim_.remove_tree("/db"));
     const auto database = open_resting();
-    ASSERT_LE(sim_.used_bytes(), 128 * kKiB);
+    ASSERT_LE(sim_.used_bytes(), kRestingBytes);
     for (uint64_t room = gibibytes << 30; room > kBytesPerStep; room -= kBytesPerStep) {
       sim_.set_capacity(room);
       let_pass(100ms);
     }
     sim_.set_capacity(0);
     for (int i = 0; i < 500; ++i) ASSERT_OK(database->del(key_of(i)));
+  }
+}
+
+TEST_F(SmallDatabase, DeletesEveryKeySinglyOnADiskThatFilledAtOnce) {
+  for (const int keys : {100, 250, 700}) {
+    for (const bool reopens : {false, true}) {
+      for (const auto wait : {0ms, 200ms, 1200ms, 5000ms}) {
+        if (keys > 255 && wait < 5s) continue;  // the limit of a new WAL of any size
+        SCOPED_TRACE(testing::Message() << keys << " " << reopens << " " << wait.count());
+        sim_.set_capacity(kRoomyDiskBytes);
+        ASSERT_OK(sim_.remove_tree("/db"));
+        auto database = open();
+        for (const int version : {0, 1}) ASSERT_OK(write_all(*database, keys, version));
+        if (reopens) {
+          database.reset();
+          database = open();
+        }
+        let_pass(wait);
+        sim_.set_capacity(0);  // what is freed does not come back
+        for (int i = 0; i < keys; ++i) ASSERT_OK(database->del(key_of(i)));
+        sim_.set_capacity(kRoomyDiskBytes);
+        let_pass(3s);
+        ASSERT_OK(database->set("key", "value"));
+      }
+    }
+  }
+}
+
+TEST_F(SmallDatabase, DeletesEveryKeySinglyAfterARestartOnAFullDisk) {
+  for (const int keys : {1, 20, 50, 75, 100, 160, 320}) {
+    for (const bool is_killed : {false, true}) {
+      SCOPED_TRACE(testing::Message() << keys << " " << is_killed);
+      ASSERT_OK(sim_.remove_tree("/db"));
+      auto database = open();
+      ASSERT_OK(write_all(*database, keys, 0));
+      let_pass(3s);
+      const uint64_t used = sim_.used_bytes();
+      if (!is_killed) database.reset();
+      const auto after = sim_.after_kill(1);
+      after->set_capacity(used);
+      const auto restarted =
+          Database::open("/db", {.memory_budget = 256 * kMiB, .env = after.get()});
+      ASSERT_OK(restarted);
+      for (int i = 0; i < keys; ++i) ASSERT_OK((*restarted)->del(key_of(i)));
+    }
+  }
+}
+
+TEST_F(SmallDatabase, SurvivesACrashWhileItStartsItsWalInTheReserve) {
+  ASSERT_OK(write_all(*open(), 20, 0));
+  sim_.record_history(true);
+  auto database = open();
+  sim_.set_capacity(0);
+  EXPECT_CODE(database->set("key", "value"), kNoSpace);
+  std::vector<std::size_t> deleted_at;
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_OK(database->del(key_of(i)));
+    deleted_at.push_back(sim_.operation_count());
+  }
+  database.reset();
+  sim_.set_capacity(kRoomyDiskBytes);
+  SimRandom random(1);
+  SimCrash crash = sim_.crash_points();
+  for (std::size_t step = 0; step <= crash.operation_count() && !HasFailure(); ++step) {
+    SCOPED_TRACE(step);
+    crash.advance_to(step);
+    for (int image = 0; image < 8; ++image) {
+      const auto after = sim_.restart(
+          image == 0 ? crash.killed() : crash.image(crash.random_fates(&random)), step);
+      const auto restarted = open(*after);
+      for (int i = 0; i < 3 && deleted_at[static_cast<std::size_t>(i)] <= step; ++i)
+        EXPECT_CODE(restarted->get(key_of(i)).status(), kNotFound);
+      EXPECT_EQ(restarted->get(key_of(3)).value_or(""), value_of(3, 0));
+      ASSERT_OK(restarted->set("key", "value"));
+    }
   }
 }
 

@@ -26,7 +26,7 @@ namespace {
 // always find a moment at which all are there.
 constexpr int kReadOnlyAttempts = 20;
 constexpr std::chrono::milliseconds kReadOnlyPause{5};
-// [ENG-10] After this time a database sets aside the space that deletions need on a full disk.
+// [ENG-10] After this time a database starts its WAL and its background work.
 constexpr std::chrono::seconds kMaximumDeferral{1};
 // Closing waits for the loading of tables, which a brief visit does not need.
 constexpr std::chrono::milliseconds kDeferredLoadingDelay{10};
@@ -280,6 +280,7 @@ Status Engine::recover(uint64_t log_limit, Role role) {
   if (read_only()) return {};
   if (may_defer && Recovery::is_clean(end) && log_maintenance_.small_log_bytes() != 0) {
     views_.active_memtable()->end_appending();
+    log_.allocate_files_ahead();
     health_.defer_writing([this, last = std::move(end)] { return start_deferred_writing(last); });
     return {};
   }
@@ -391,7 +392,10 @@ Status Engine::shut_down() {
   tasks_.stop();
   LogWriter* const writer = log_.writer();
   clock_keeper_.close();
-  if (writer == nullptr) return {};
+  if (writer == nullptr) {
+    log_.remove_unused_files();
+    return {};
+  }
   if (health_.has_failed()) return health_.refuse_write();
   ASHLAR_TRY(writer->check_open_segments());
   ASHLAR_TRY(close_log());

@@ -38,7 +38,8 @@ class LiveShare {
 };
 
 Result<uint64_t> live_keys_of_memtable(const Liveness& liveness, const Memtable& memtable,
-                                       std::string_view from, std::string_view to) {
+                                       std::string_view from, std::string_view to,
+                                       uint64_t run_samples) {
   std::shared_ptr<const SortedRuns> sorted;
   memtable.sort(&sorted);
   uint64_t keys = 0;
@@ -51,7 +52,7 @@ Result<uint64_t> live_keys_of_memtable(const Liveness& liveness, const Memtable&
     const auto* const end = to.empty() ? run->items().data() + run->items().size() : find(to);
     if (begin >= end) continue;
     const auto items = static_cast<uint64_t>(end - begin);
-    const uint64_t samples = std::min(items, kKeySamplesOfSortedRun);
+    const uint64_t samples = std::min(items, std::max(run_samples, kKeySamplesOfSortedRun));
     std::minstd_rand random(begin->record);
     LiveShare share(liveness, nullptr);
     for (uint64_t i = 0; i < samples; ++i) {
@@ -150,7 +151,8 @@ Result<uint64_t> estimate_live_keys_in(const ReadView& view, std::string_view fr
   const Liveness liveness(view.version, view.memtables(), kMaximumSequence, now_ms);
   ASHLAR_TRY_ASSIGN(uint64_t keys, live_keys_of_tables(liveness, from, to, samples));
   for (const auto& memtable : liveness.memtables()) {
-    ASHLAR_TRY_ASSIGN(const uint64_t more, live_keys_of_memtable(liveness, *memtable, from, to));
+    ASHLAR_TRY_ASSIGN(const uint64_t more,
+                      live_keys_of_memtable(liveness, *memtable, from, to, samples / 4));
     keys += more;
   }
   return keys;

@@ -27,7 +27,8 @@ constexpr std::chrono::microseconds kWayGiven{100};
 // Waking the thread that writes makes a commit slow: fewer than one in a thousand is to do it, as
 // far as a quarter of the ring holds so many.
 constexpr SequenceNumber kCommitsBetweenWrites = 2048;
-constexpr std::size_t kMinimumRingBytes = 16 << 10;
+// For a reserve and a small flush, with which deletions go on beyond the first segment.
+constexpr uint64_t kRoomLeftAtOpening = 160 << 10;
 constexpr uint64_t kWriteThroughBytes = 1 << 20;  // piece of a frame that passes through the ring
 // What waits to be written has a border each time it has grown by this much [LOG-11].
 constexpr uint64_t kBytesBetweenBorders = 1 << 20;
@@ -131,7 +132,7 @@ Result<std::unique_ptr<LogWriter>> LogWriter::create(Env& env, std::string folde
   ASHLAR_CHECK(options.segment_bytes >= kLogBlockBytes &&
                options.segment_bytes % kLogBlockBytes == 0 &&
                2 * options.segment_bytes <= kMaximumSegmentCapacity);  // use_long_segments()
-  ASHLAR_CHECK(options.ring_bytes >= kMinimumRingBytes && std::has_single_bit(options.ring_bytes));
+  ASHLAR_CHECK(options.ring_bytes >= kSmallestRingBytes && std::has_single_bit(options.ring_bytes));
   ASHLAR_CHECK(start.next_sequence > 0);
   std::unique_ptr<LogWriter> log(
       new LogWriter(env, std::move(folder), options, std::move(new_file_number), budget));
@@ -145,6 +146,8 @@ Status LogWriter::open(const LogStart& start, const std::vector<SegmentInfo>& ex
   choose_generation(existing);
   const LogOptions wanted = options_;
   small_bytes_ = options_.small_bytes;
+  if (options_.reserve_number != 0)
+    reserve_ = {options_.reserve_number, options_.first_reserve_bytes};
   options_.ring_bytes = small_or(options_.ring_bytes);
   note_ring_bytes(options_.ring_bytes);
   Status opened;
@@ -155,11 +158,13 @@ Status LogWriter::open(const LogStart& start, const std::vector<SegmentInfo>& ex
   } while (opened.is(StatusCode::kNoSpace) && take_less_space());
   segment_bytes_ = options_.segment_bytes;
   options_ = wanted;
+  if (opened.ok() && is_small() && !in_reserve_)
+    static_cast<void>(resize_blank(&reserve_, options_.first_reserve_bytes));
   return opened;
 }
 
 bool LogWriter::take_less_space() {
-  if (options_.ring_bytes <= kMinimumRingBytes) return false;
+  if (options_.ring_bytes <= kSmallestRingBytes) return false;
   ring_.reset();
   options_.ring_bytes /= 2;
   note_ring_bytes(options_.ring_bytes);
@@ -293,9 +298,19 @@ Status LogWriter::start_at(const LogStart& start, const std::vector<SegmentInfo>
   const std::size_t capacity =
       small_or(options_.prewrite ? std::min(options_.segment_bytes, options_.short_segment_bytes)
                                  : options_.segment_bytes);
-  const SegmentInfo info{new_file_number_(), generation_, position, capacity, start.next_sequence};
-  ASHLAR_TRY_ASSIGN(std::unique_ptr<File> file,
-                    create_segment(env_, folder_, info, options_.prewrite && in_place_));
+  const bool is_last_attempt = options_.ring_bytes <= kSmallestRingBytes;
+  if (!is_last_attempt && env_.free_bytes(folder_) < capacity + kRoomLeftAtOpening)
+    return Status::no_space(env_.describe_full_volume(folder_));
+  SegmentInfo info{new_file_number_(), generation_, position, capacity, start.next_sequence};
+  auto made = create_segment(env_, folder_, info, options_.prewrite && in_place_);
+  if (made.status().is(StatusCode::kNoSpace) && is_last_attempt &&
+      reserve_.number != 0) {  // [LOG-9]
+    info.number = new_file_number_();
+    info.capacity = reserve_.bytes;
+    made = take_reserve(info);
+    in_reserve_ = true;
+  }
+  ASHLAR_TRY_ASSIGN(std::unique_ptr<File> file, std::move(made));
   for (const SegmentInfo& earlier : existing) {
     ASHLAR_TRY_ASSIGN(const std::unique_ptr<File> opened,
                       env_.open_file(segment_path(folder_, earlier.number), {}));

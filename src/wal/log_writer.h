@@ -30,6 +30,8 @@
 
 namespace ashlar {
 
+inline constexpr std::size_t kSmallestRingBytes = 16 << 10;
+
 struct LogOptions {
   std::size_t segment_bytes = 0;  // capacity of a segment; a multiple of 4096
   // Of that of enter_short_segment() and, if it is written first, of the first.
@@ -44,6 +46,9 @@ struct LogOptions {
   // Released segments are kept for another use, as long as so many of segment_bytes in all.
   std::size_t spare_segments = 2;
   std::size_t small_bytes = 0;  // with which the log begins; see LogWriter::rest()
+  // Of the reserve that a small log begins with, if there is room.
+  uint64_t first_reserve_bytes = 0;
+  uint64_t reserve_number = 0;  // of a durable blank file with that capacity, for any log; or 0
 };
 
 // Where a new generation of the log begins.
@@ -227,9 +232,12 @@ class LogWriter {
   // long one, and goes on with a small ring. make_files() makes both again, when somebody writes.
   //
   // `small_bytes`, a power of two of at least 16 KiB, makes the log small until 64 KiB more are
-  // appended: its ring and segments have that size, its reserve twice that, and
+  // appended: its ring and segments have that size, its reserve at least twice that, and
   // LogOptions::ballast_bytes does not apply.
   void rest(std::size_t small_bytes = 0);
+  // The reserve of a small log is to hold this many synced deletions, or as many as a resting log
+  // of the usual size would. make_files() and rest() resize it.
+  void plan_for_deletions(uint64_t count);
   bool is_small() const {
     return small_bytes_.load(std::memory_order_relaxed) != 0 &&
            end() < rested_at_.load(std::memory_order_relaxed) + kSmallLogTrafficBytes;
@@ -373,6 +381,7 @@ class LogWriter {
   bool in_reserve();
   enum class IfTooSmall : unsigned char { kKeep, kReplace };
   Status prepare_next_segment(uint64_t frame_bytes, IfTooSmall if_too_small);
+  Result<std::unique_ptr<File>> take_reserve(const SegmentInfo& info);
   Status prepare_from_reserve(uint64_t frame_bytes);
   void keep_reserve();
   void shrink_reserve();
@@ -412,7 +421,8 @@ class LogWriter {
   }
   uint64_t short_segment_bytes() const { return small_or(options_.short_segment_bytes); }
   uint64_t reserve_bytes() const {
-    return std::min<uint64_t>(segment_bytes_, 2 * small_or(kLogReserveBytes / 2));
+    const uint64_t least = std::min<uint64_t>(segment_bytes_, 2 * small_or(kLogReserveBytes / 2));
+    return is_small() ? std::max(least, deletion_bytes_.load()) : least;
   }
   uint64_t minimum_ballast_bytes() const { return is_small() ? 0 : options_.ballast_bytes; }
 
@@ -489,6 +499,7 @@ class LogWriter {
   std::mutex prepare_mutex_;  // one prepares a segment at a time; taken before segments_mutex_
   std::atomic<bool> ballast_is_lent_{false};  // changes under prepare_mutex_
   std::atomic<uint64_t> wanted_ballast_bytes_{0};
+  std::atomic<uint64_t> deletion_bytes_{0};  // of plan_for_deletions()
   std::function<uint64_t(uint64_t)> ballast_policy_;
 
   mutable std::mutex segments_mutex_;

@@ -16,7 +16,16 @@ void LogWriter::set_ballast_policy(std::function<uint64_t(uint64_t room_bytes)> 
   const uint64_t room = room_bytes();
   const uint64_t wanted = ballast_policy_(room);
   const std::lock_guard lock(append_mutex_);
-  in_reserve_ = wanted > std::max<uint64_t>(room, options_.ballast_bytes);
+  in_reserve_ |= wanted > std::max<uint64_t>(room, options_.ballast_bytes);
+}
+
+// Each takes a block [LOG-1]. The steps spare a growing database some resizing. The minimum is the
+// room that the next opening needs, if the disk is full by then.
+void LogWriter::plan_for_deletions(uint64_t count) {
+  constexpr uint64_t kStep = 4;
+  constexpr uint64_t kLeastBytes = 320 << 10;
+  deletion_bytes_ = std::clamp<uint64_t>((count / kStep + 1) * kStep * kLogBlockBytes, kLeastBytes,
+                                         kShortLogSegmentBytes + kLogReserveBytes);
 }
 
 uint64_t LogWriter::room_bytes() const {
@@ -45,17 +54,22 @@ Status LogWriter::prepare_from_reserve(uint64_t frame_bytes) {
   if (reserve_.number == 0 || !frame_fits(info.start, frame_bytes, info.end())) {
     return Status::no_space("the log's reserve is used up");
   }
+  info.number = new_file_number_();
+  ASHLAR_TRY_ASSIGN(std::unique_ptr<File> file, take_reserve(info));
+  add_prepared(info, std::move(file), replaces, true);
+  return {};
+}
+
+// Turns its file into that segment. There is no reserve afterwards, even after an error.
+Result<std::unique_ptr<File>> LogWriter::take_reserve(const SegmentInfo& info) {
   const uint64_t reserve = reserve_.number;
   set_blank(&reserve_, {});
-  info.number = new_file_number_();
   Result<std::unique_ptr<File>> file = reuse_segment(env_, folder_, reserve, info);
   if (!file.ok()) {
     remove_segment(reserve);
     remove_segment(info.number);
-    return std::move(file).status();
   }
-  add_prepared(info, std::move(file).value(), replaces, true);
-  return {};
+  return file;
 }
 
 // Makes the ballast and the reserve if there are none. The next caller that needs space meets

@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/try.h"
 #include "env/posix/posix_env.h"
+#include "read/entry_estimate.h"
 
 namespace ashlar {
 namespace {
@@ -71,6 +72,7 @@ void LogMaintenance::write_out(LogWriter::Reach reach) {
   if (const Status written = log_.writer()->write_out(reach); !written.ok()) {
     health_.note_write_failure(written);
   }
+  if (log_.writer()->is_small()) plan_for_deletions();
   schedule_log_files();  // the reserve, or what there was no room for before
   // A process may write to hundreds of small databases before the first of them rests.
   close_files();
@@ -104,6 +106,14 @@ std::size_t LogMaintenance::small_log_bytes() const {
   return std::max(std::bit_floor(stored / 2), kMinimumSmallLogBytes);
 }
 
+// Each key may be deleted in a commit of its own. No other program can fill a database in memory.
+void LogMaintenance::plan_for_deletions() {
+  if (context_.hosting.memory_env != nullptr) return;
+  constexpr uint64_t kSamples = 2048;
+  const auto keys = estimate_live_keys_in(*views_.current(), {}, {}, 0, kSamples);
+  log_.writer()->plan_for_deletions(keys.value_or(UINT32_MAX));
+}
+
 bool LogMaintenance::can_shrink() const {
   const std::size_t bytes = small_log_bytes();
   return bytes != 0 && (rested_bytes_ == 0 || bytes < rested_bytes_);
@@ -127,7 +137,9 @@ void LogMaintenance::check_free_space() {
 // What the log keeps ready for writers who do not come.
 void LogMaintenance::drop_unused_segments() {
   log_.writer()->use_long_segments(false);
-  log_.writer()->rest(rested_bytes_ = small_log_bytes());
+  const std::size_t small_bytes = rested_bytes_ = small_log_bytes();
+  if (small_bytes != 0) plan_for_deletions();
+  log_.writer()->rest(small_bytes);
   if (const Status shortened = shorten_log(); !shortened.ok()) {
     context_.log(LogLevel::kWarning, "the log was not shortened: " + shortened.to_string());
   }

@@ -67,6 +67,7 @@ class LogMaintenance {
   void schedule_log_files();
   void make_files();
   Status shorten_log();
+  void plan_for_deletions();
   void watch_free_space();
   void check_free_space();
 

@@ -16,8 +16,8 @@ namespace ashlar {
 // ends with the next write that succeeds.
 //
 // [ENG-10] While writing is deferred the database has no LogWriter, and its files are as a clean
-//          closing left them. Every path that needs the writer passes writable() or
-//          start_writing() first, without the commit lock or the manifest's.
+//          closing left them, beside two blank ones. Every path that needs the writer passes
+//          writable() or start_writing() first, without the commit lock or the manifest's.
 //
 // Threads: any.
 class Health {

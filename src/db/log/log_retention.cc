@@ -16,6 +16,8 @@ namespace {
 
 // Beside a busy writer the log may have to be read again.
 constexpr int kLogAttempts = 100;
+// As much as the first segment of a log of the usual size. The first rest fits it to the data.
+constexpr uint64_t kFirstReserveBytes = kShortLogSegmentBytes;
 
 }  // namespace
 
@@ -118,6 +120,49 @@ Status LogRetention::remove_segment(uint64_t number) {
   return removed.is(StatusCode::kNotFound) ? Status() : removed;
 }
 
+bool LogRetention::try_to_allocate(const std::string& path, uint64_t bytes) {
+  const auto file = context_.env.open_file(path, {.mode = OpenMode::kCreate});
+  if (!file.ok()) return false;
+  if ((*file)->allocate(bytes).ok()) return true;
+  static_cast<void>(context_.env.remove(path));
+  return false;
+}
+
+void LogRetention::allocate_files_ahead() {
+  has_new_ring_ = try_to_allocate(join_path(context_.path, kNewLogRingName), kSmallestRingBytes);
+  const uint64_t number = versions_.new_file_number();
+  if (try_to_allocate(segment_path(context_.path, number), kLogBlockBytes + kFirstReserveBytes))
+    reserve_number_ = number;
+}
+
+// The folder may have been replaced, so only files that never hold commits are removed.
+void LogRetention::remove_unused_files() {
+  Env& env = context_.env;
+  if (has_new_ring_) static_cast<void>(env.remove(join_path(context_.path, kNewLogRingName)));
+  if (reserve_number_ == 0) return;
+  const auto file = env.open_file(segment_path(context_.path, reserve_number_), {});
+  if (file.ok() && !read_segment_header(**file).value_or(SegmentHeader()))
+    static_cast<void>(remove_segment(reserve_number_));
+}
+
+// The writer replaces a file that fails here, and reports a lasting error.
+void LogRetention::hand_over_files(LogOptions* options) {
+  Env& env = context_.env;
+  if (has_new_ring_) {
+    has_new_ring_ = !env.rename(join_path(context_.path, kNewLogRingName),
+                                join_path(context_.path, kLogRingName))
+                         .ok();
+  }
+  if (reserve_number_ == 0) return;
+  const auto file =
+      env.open_file(segment_path(context_.path, reserve_number_), {.mode = OpenMode::kReadWrite});
+  if (file.ok() && (*file)->sync().ok()) {
+    options->reserve_number = reserve_number_;
+  } else {
+    static_cast<void>(remove_segment(std::exchange(reserve_number_, 0)));
+  }
+}
+
 Status LogRetention::start(const LogEnd& end, SequenceNumber next_sequence,
                            std::size_t small_bytes) {
   LogOptions log_options;
@@ -136,6 +181,8 @@ Status LogRetention::start(const LogEnd& end, SequenceNumber next_sequence,
     if (std::ranges::count(end.finished, number, &SegmentInfo::number) > 0) continue;
     ASHLAR_TRY(remove_segment(number));
   }
+  if (context_.hosting.memory_env == nullptr) log_options.first_reserve_bytes = kFirstReserveBytes;
+  hand_over_files(&log_options);
   set_backlog_limit(context_.options.log_retention);
   if (versions_.has_history()) ASHLAR_TRY(backlog_.load());
   std::vector<SegmentInfo> kept = end.finished;

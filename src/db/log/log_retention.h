@@ -52,6 +52,10 @@ class LogRetention {
   Status check_new_archive() const;
   Status open_archive();
   void set_replayed(const Replayed& replayed) { replayed_ = replayed; }
+  // [ENG-10] Allocates a ring and a reserve, if it can, with which start() succeeds on a full disk.
+  // Syncs nothing. Unless start() succeeds, remove_unused_files() has to follow.
+  void allocate_files_ahead();
+  void remove_unused_files();
   // Starts a new generation of the WAL after `end`; see LogOptions::small_bytes. After an error it
   // may be called again.
   Status start(const LogEnd& end, SequenceNumber next_sequence, std::size_t small_bytes);
@@ -82,6 +86,8 @@ class LogRetention {
 
  private:
   Status remove_segment(uint64_t number);
+  bool try_to_allocate(const std::string& path, uint64_t bytes);
+  void hand_over_files(LogOptions* options);
   LogArchive log_archive() const;  // as it is named in the options
   void archive_finished(const std::vector<SegmentInfo>& segments);
   LogStatistics measure_log() const;
@@ -96,6 +102,9 @@ class LogRetention {
   std::optional<LogArchive> archive_;
   Replayed replayed_;
   LogBacklog backlog_;
+  // Files that wait for start().
+  bool has_new_ring_ = false;
+  uint64_t reserve_number_ = 0;
 
   Mutex mutex_;
   int holds_ ASHLAR_GUARDED_BY(mutex_) = 0;
