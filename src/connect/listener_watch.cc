@@ -10,8 +10,8 @@
 #include <thread>
 #include <utility>
 
-#include "env/posix/shared_thread.h"
 #include "env/process_wide.h"
+#include "env/thread_scheduling.h"
 #include "net/private_descriptor.h"
 
 namespace ashlar::sharing {

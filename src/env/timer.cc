@@ -2,7 +2,7 @@
 
 #include <pthread.h>
 
-#include "env/posix/shared_thread.h"
+#include "env/thread_scheduling.h"
 
 namespace ashlar {
 

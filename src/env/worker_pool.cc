@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/background_thread.h"
-#include "env/posix/shared_thread.h"
+#include "env/thread_scheduling.h"
 
 namespace ashlar {
 namespace {

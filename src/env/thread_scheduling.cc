@@ -1,4 +1,4 @@
-#include "env/posix/shared_thread.h"
+#include "env/thread_scheduling.h"
 
 #include <sched.h>
 #include <sys/resource.h>
