@@ -279,8 +279,12 @@ Status UnitRunner::run_in_transaction(Client& client, const Unit& unit, SpanWork
   add_keys(client, command, arguments, &keys);
   if (client.transaction->is_read_only) ASHLAR_TRY(read_ahead(client, keys, backend));
   if (keys.size() > 1) ASHLAR_TRY(backend.prefetch(keys));
-  frame.check =
-      std::bind_front(&GatewayTransaction::check_writes, &transaction, backend.write_count());
+  frame.check = [&, writes = backend.write_count()] {
+    // The run is undone and repeated one command at a time, so that IFOK knows which has failed.
+    if (unit.kind == Unit::Kind::kRun && !client.nested_errors.empty())
+      return Status::invalid_argument("a command of the run has failed");
+    return transaction.check_writes(writes);
+  };
   if (unit.kind == Unit::Kind::kRun) frame.command = queue_for_exec(client, unit);
   Status status = call(frame, work);
   if (unit.kind == Unit::Kind::kRun) client.discard();

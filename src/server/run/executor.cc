@@ -471,12 +471,10 @@ Status Executor::check_rules(Client& client) const {
 void Executor::finish(Client& client, std::size_t count, std::string replies) {
   std::size_t begin = client.output.size();
   // The errors of several commands are all among the nested ones.
-  const bool has_inner_error = count > 1 && !client.nested_errors.empty();
   count_inner_errors(state_, client, count == 1 ? std::string_view(replies) : "");
   begin == 0 ? client.output.swap(replies) : static_cast<void>(client.output.append(replies));
   if (client.observer != nullptr) hooks_.after(client, 0);
   for (; count > 0; --count, begin = client.output.size()) finish_request(client, begin);
-  if (has_inner_error && client.transaction != nullptr) client.transaction->successes = 0;
 }
 
 void Executor::answer(Client& client, const Status& status) {
