@@ -49,7 +49,7 @@ class GuestCursor final : public DocumentCursor {
     return {std::move(cursor)};
   }
 
-  static rpc::Scan open_in(std::shared_ptr<RequestQueue> queue, const Call& call,
+  static rpc::Scan open_in(const std::shared_ptr<RequestQueue>& queue, const Call& call,
                            StatusCode code_of_loss, bool validates_reads) {
     auto cursor = std::make_unique<GuestCursor>(queue->link(), call, code_of_loss);
     cursor->is_cautious_ = validates_reads && !queue->link()->takes_queues();

@@ -213,16 +213,8 @@ Result<std::vector<Reply>> Link::exchange(std::vector<Request> requests, Scope s
   if (requests.empty()) return std::vector<Reply>();
   ASHLAR_TRY(without_effect(prepare(&requests)));
   const bool is_inside = transaction_ && scope == Scope::kTransaction;
-  if (is_inside && is_queuing_ && can_queue(requests)) {
-    // Times to live count from ASH.BEGIN.
-    const auto has_ttl = [](const Request& set) {
-      return set.words.size() == 5 && set.words[3] == "PX";
-    };
-    if (std::ranges::any_of(requests, has_ttl)) ASHLAR_TRY(begin_late(*transaction_));
-    transaction_->has_written = transaction_->has_written || has_write(requests);
-    std::ranges::move(requests, std::back_inserter(transaction_->queue));
-    return std::vector<Reply>(requests.size(), {Reply::Kind::kInteger, 1, {}, {}});
-  }
+  if (is_inside && is_queuing_ && can_queue(*transaction_, requests))
+    return enqueue(*transaction_, std::move(requests));
   auto replies = is_inside ? run_in(*transaction_, requests) : run_outside(requests);
   if (replies.status().is(StatusCode::kAborted) && !is_inside && has_write(requests)) {
     if (!settings_.is_for_cli) return uncertain(replies.status().message());

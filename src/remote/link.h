@@ -145,7 +145,8 @@ class Link {
   StatusCode code_of_lost(const OpenTransaction& open) const;
   Status prepare(std::vector<Request>* requests);
   Result<std::vector<Reply>> run_in(OpenTransaction& open, std::span<const Request> requests);
-  bool can_queue(std::span<const Request> requests) const;
+  bool can_queue(const OpenTransaction& open, std::span<const Request> requests) const;
+  Result<std::vector<Reply>> enqueue(OpenTransaction& open, std::vector<Request> requests);
   void post(std::span<const Request> requests);
   Result<std::vector<Reply>> receive(std::span<const Request> requests);
   Result<std::vector<Reply>> send_pinned(std::span<const Request> requests);

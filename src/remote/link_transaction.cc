@@ -1,5 +1,6 @@
 // The open transaction of a Link: its connection, its queued writes, and its begin and end.
 #include <algorithm>
+#include <iterator>
 #include <thread>
 #include <utility>
 
@@ -26,13 +27,23 @@ Status no_open_transaction() {
 }  // namespace
 
 // A node's port refuses the keys of other slots, which programs rely on.
-bool Link::can_queue(std::span<const Request> requests) const {
-  const OpenTransaction& open = *transaction_;
+bool Link::can_queue(const OpenTransaction& open, std::span<const Request> requests) const {
   return open.may_queue && open.failure.ok() &&
          std::ranges::all_of(requests, [&](const Request& request) {
            return request.followers.empty() &&
                   (!is_cluster() || (open.has_key && request.slot == open.slot));
          });
+}
+
+Result<std::vector<Reply>> Link::enqueue(OpenTransaction& open, std::vector<Request> requests) {
+  // Times to live count from ASH.BEGIN.
+  const auto has_ttl = [](const Request& set) {
+    return set.words.size() == 5 && set.words[3] == "PX";
+  };
+  if (std::ranges::any_of(requests, has_ttl)) ASHLAR_TRY(begin_late(open));
+  open.has_written = open.has_written || has_write(requests);
+  std::ranges::move(requests, std::back_inserter(open.queue));
+  return std::vector<Reply>(requests.size(), {Reply::Kind::kInteger, 1, {}, {}});
 }
 
 // A request's followers need no MULTI here.
@@ -270,6 +281,7 @@ Status Link::begin_attempt(const rpc::Attempt& attempt, const TransactionOptions
     end_turn();
     return status;
   }
+  if (!transaction_) return no_open_transaction();
   transaction_->may_queue = attempt.may_queue;
   transaction_->rebases = transaction_->preamble.front().back() == "REBASE";
   return {};
@@ -294,7 +306,8 @@ Status Link::send_commit(Words clauses) {
   if (!open.queue.empty()) (void)begin_late(open);
   // A server that lacks REBASE lacks IFOK too.
   if (!open.rebases) (void)send_queue();
-  OpenTransaction ended = *std::exchange(transaction_, std::nullopt);
+  OpenTransaction ended = std::move(open);
+  transaction_.reset();
   ASHLAR_TRY(ended.failure);
   if (!ended.has_begun) return {};
   if (!pinned_->is_usable()) {

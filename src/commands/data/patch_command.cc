@@ -25,9 +25,11 @@ Result<DocumentPatch> parse_patch(const Call& call) {
     std::size_t count = 1;
     if (is_word(left[0], "upsert")) {
       update.upsert();
-    } else if (is_word(left[0], "px") && left.size() >= (count = 2)) {
+    } else if (is_word(left[0], "px") && left.size() >= 2) {
+      count = 2;
       ASHLAR_TRY_ASSIGN(deadline_ms, deadline_argument(call, left[1], kMillisecondsFromNow, 1));
-    } else if (is_word(left[0], "change") && left.size() >= (count = 4)) {
+    } else if (is_word(left[0], "change") && left.size() >= 4) {
+      count = 4;
       ASHLAR_TRY_ASSIGN(const int64_t kind,
                         integer_argument(left[1], 0, static_cast<int64_t>(Update::Kind::kOperators),
                                          "ERR unknown kind of change"));
