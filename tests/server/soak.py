@@ -241,11 +241,15 @@ def audit(drivers, ports):
         list(pool.map(verify, ports))
 
 
-def start_blog(ports, options):
-    if not options.blog:
-        return contextlib.nullcontext()
-    from soak_blog import BlogWorkers
-    return BlogWorkers(ports[:2], 8 / options.rate)  # --maintenance kills the third node
+def start_applications(stack, ports, options):
+    """Yields the chosen clients that use the Python package."""
+    ports = ports[:2]  # --maintenance kills the third node
+    if options.orders:
+        from soak_orders import OrderTerminals
+        yield stack.enter_context(OrderTerminals(ports, 1 / options.rate))
+    if options.blog:
+        from soak_blog import BlogWorkers
+        yield stack.enter_context(BlogWorkers(ports, 8 / options.rate))
 
 
 def soak(nodes, ports, options, maintenance):
@@ -257,11 +261,12 @@ def soak(nodes, ports, options, maintenance):
     with ThreadPoolExecutor(len(drivers)) as pool:
         for group in drivers[:-1], drivers[-1:]:
             list(pool.map(lambda driver: driver.check(driver.workload.load()), group))
-    with start_blog(ports, options) as blog:
+    with contextlib.ExitStack() as stack:
+        applications = list(start_applications(stack, ports, options))
         samples = measure(nodes, drivers, 60 * options.minutes, maintenance,
-                          blog.runs if blog else [])
-        if blog:
-            blog.finish()
+                          [run for each in applications for run in each.runs])
+        for application in applications:
+            application.finish()
     results = list(criteria(samples, options.rate, live_bytes))
     for is_met, description in results:
         print("ok    " if is_met else "MISSED", description, flush=True)
@@ -307,6 +312,8 @@ def parse_arguments():
     parser.add_argument("--slow-reads", action="store_true", help="each disk read takes 1 ms")
     parser.add_argument("--blog", action="store_true",
                         help="add the workers of examples/blog; needs ashlar on PYTHONPATH")
+    parser.add_argument("--orders", action="store_true",
+                        help="add the terminals of bench/orders; needs the same")
     parser.add_argument("--maintenance", action="store_true",
                         help="scheduled backups, a split, a replaced node, and a restore")
     for name, kind, default, meaning in [

@@ -37,10 +37,10 @@ def test_a_short_run_with_maintenance_restores_its_backup(tmp_path, make_cluster
     build = pathlib.Path(os.environ["ASHLAR_SERVER"]).resolve().parents[1]
     monkeypatch.setenv("PYTHONPATH", str(build / "bindings/python"))
     run = start_soak(tmp_path, 1, "--cluster", "--shards", "4", "--rate", "2", "--slow-reads",
-                     "--round-trip", "2", "--maintenance", "--blog")
+                     "--round-trip", "2", "--maintenance", "--blog", "--orders")
     output = run.communicate()[0]
     for line in ("split shard 1", "killed the last node", "rounds were right",
-                 "the restored contents were right"):
+                 "left consistent tables", "the restored contents were right"):
         assert line in output, output
 
 
