@@ -644,6 +644,29 @@ TEST(SmallFiles, AReadOnlyOpenerKeepsTheTablesThatItsWriterRemoves) {
   EXPECT_EQ(report->problems, std::vector<std::string>());
 }
 
+TEST(SmallFiles, AWriterShedsNoWalWhileAReadOnlyFeedIsOpen) {
+  const TemporaryFolder folder;
+  const auto visit = [&] {
+    const auto database = Database::open(folder / "db").value();
+    for (int version = 1; version <= 30; ++version) EXPECT_OK(write_all(*database, 1000, version));
+  };
+  const auto read = [&] { return Database::open(folder / "db", {.read_only = true}).value(); };
+  visit();
+  {
+    const auto view = read();
+    ChangeFeed feed = view->changes().value();
+    visit();
+    visit();
+    for (int commit = 0; commit < 60; ++commit) {
+      const auto next = feed.next(0ms);
+      ASSERT_OK(next);
+      ASSERT_TRUE(next->has_value());
+    }
+  }
+  visit();
+  EXPECT_EQ(read()->statistics().memtable_entries, 0U);
+}
+
 TEST(SmallFiles, ReadOnlyOpenersSeeEveryCommitWhileTheyGrowAndShrink) {
   const TemporaryFolder folder;
   const auto database = Database::open(folder / "db", {.durability = Durability::kProcess}).value();

@@ -200,6 +200,9 @@ class Env {
   // Locks the file, creating it, against every other holder, in this process or another, and writes
   // this process's id into it, if the disk has room. kBusy names the holder's id.
   virtual Result<std::unique_ptr<FileLock>> lock(const std::string& path) = 0;
+  // Tells the folder's writer that a read-only feed follows its WAL. Null if that is not possible.
+  virtual std::unique_ptr<FileLock> mark_followed(const std::string& /*folder*/) { return nullptr; }
+  virtual bool is_followed(const std::string& /*folder*/) { return false; }
 
   // The size in bytes, whatever is free of it, of the file system that `folder` lies on or, if it
   // is not there yet, its parent; UINT64_MAX if that can't be known.

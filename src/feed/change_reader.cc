@@ -81,6 +81,7 @@ ChangeReader::ChangeReader(const Engine& engine, FeedPoint after, ChangeScope sc
       strings_(engine),
       token_{engine.history().position_of(after.sequence).epoch, after} {
   if (!engine.read_only()) return;
+  mark_ = engine.env().mark_followed(engine.path());
   watch_.emplace(engine.env(), engine.path());
   if (const Result<History> history = watch_->current(); history.ok()) {
     token_.epoch = history->position_of(after.sequence).epoch;

@@ -98,6 +98,7 @@ class ChangeReader {
   CommitReader commits_;
   StringHistory strings_;
   std::optional<HistoryWatch> watch_;  // of a read-only database
+  std::unique_ptr<FileLock> mark_;     // the same; its writer then sheds no WAL
   FeedToken token_;
   bool has_commit_ = false;    // one is loaded, and not read to its end
   LogFrame rest_{};            // of that commit, from the token's point on

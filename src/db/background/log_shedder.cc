@@ -69,6 +69,8 @@ bool LogShedder::flush_pays(Occasion occasion) {
   if (parts_.commits.is_all_in_tables() ||
       parts_.context.env.free_bytes(parts_.context.path) < log_bytes)
     return false;
+  // A read-only feed cannot turn retention on, and would lose its place.
+  if (!parts_.log.is_kept() && parts_.context.env.is_followed(parts_.context.path)) return false;
   const uint64_t limit = log_bytes / kLogBytesPerLiveByte;
   const Liveness liveness = parts_.jobs.liveness_at(parts_.views.visible());
   const LiveMemtableBytes live = survey_live_bytes(liveness, limit);

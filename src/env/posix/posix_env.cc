@@ -87,6 +87,10 @@ class PosixEnv final : public Env {
   Result<std::unique_ptr<FileLock>> lock(const std::string& path) override {
     return lock_posix_file(path);
   }
+  std::unique_ptr<FileLock> mark_followed(const std::string& folder) override {
+    return mark_posix_folder(folder);
+  }
+  bool is_followed(const std::string& folder) override { return is_posix_folder_marked(folder); }
 
   uint64_t volume_bytes(const std::string& folder) override;
   uint64_t free_bytes(const std::string& folder) override;

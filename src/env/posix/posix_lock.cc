@@ -270,7 +270,33 @@ Status lock_descriptor(int descriptor, const std::string& path) {
   return write_process_id(descriptor, path);
 }
 
+// The marks of a shared folder use other bytes (connect/rendezvous.h).
+struct flock follower_byte(short type) {
+  struct flock range = whole_file(type);
+  range.l_start = off_t{1} << 59;
+  range.l_len = 1;
+  return range;
+}
+
+struct FolderMark final : FileLock {
+  explicit FolderMark(Descriptor opened) : folder(std::move(opened)) {}
+  Descriptor folder;
+};
+
 }  // namespace
+
+std::unique_ptr<FileLock> mark_posix_folder(const std::string& folder) {
+  Result<Descriptor> opened = open_descriptor(folder, O_RDONLY | O_DIRECTORY);
+  struct flock range = follower_byte(F_RDLCK);
+  if (!opened.ok() || fcntl(opened->get(), F_OFD_SETLK, &range) != 0) return nullptr;
+  return std::make_unique<FolderMark>(std::move(*opened));
+}
+
+bool is_posix_folder_marked(const std::string& folder) {
+  const Result<Descriptor> opened = open_descriptor(folder, O_RDONLY | O_DIRECTORY);
+  struct flock range = follower_byte(F_WRLCK);
+  return opened.ok() && fcntl(opened->get(), F_OFD_GETLK, &range) == 0 && range.l_type != F_UNLCK;
+}
 
 Result<std::unique_ptr<FileLock>> lock_posix_file(const std::string& path) {
   // A lock of what has taken the folder's place would vouch for the lost one, too.

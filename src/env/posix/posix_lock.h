@@ -17,6 +17,10 @@ namespace ashlar {
 // found or written, which keeps others out, and proves that none has written there since.
 Result<std::unique_ptr<FileLock>> lock_posix_file(const std::string& path);
 
+// Env::mark_followed() and Env::is_followed(): a shared lock on one byte of the folder itself.
+std::unique_ptr<FileLock> mark_posix_folder(const std::string& folder);
+bool is_posix_folder_marked(const std::string& folder);
+
 // Whether this process holds the lock of a file in that folder, by the same spelling.
 bool holds_lock_in(std::string_view folder);
 
