@@ -116,13 +116,14 @@ bool Link::leave_replica(std::span<const Reply> replies, const client::Connectio
   }
 }
 
-// If the gateway has failed or is cut off from its cluster, later requests go to another of the
-// URL's addresses. Returns whether this one has time left for that.
+// If the gateway has failed, stops or is cut off from its cluster, later requests go to another of
+// the URL's addresses. Returns whether this one has time left for that.
 bool Link::leave_gateway(const Status& status, std::span<const Reply> replies,
                          const client::Connection* used) {
   const auto is_unserved = [](const Reply& reply) {
     const client::ErrorKind kind = client::error_kind(reply);
-    return kind == client::ErrorKind::kUncertain || kind == client::ErrorKind::kClusterDown;
+    return kind == client::ErrorKind::kUncertain || kind == client::ErrorKind::kClusterDown ||
+           is_stop_notice(reply);
   };
   // The addresses of one name may all lead to the same gateway, so this request stays.
   const bool has_other_hosts = !settings_.url.fallbacks.empty();

@@ -157,6 +157,10 @@ Result<std::vector<Reply>> Link::run_in(OpenTransaction& open, std::span<const R
   }
   if (replies.ok() && leave_replica(*replies, pinned_.get()))
     return lose(open, StatusCode::kConflict, "the primary has changed");
+  if (replies.ok() && is_gateway_ && std::ranges::any_of(*replies, is_stop_notice)) {
+    avoid_server(pinned_.get());
+    return lose(open, code_of_lost(open), "the gateway is stopping");
+  }
   if (replies.ok() && leave_gateway({}, *replies, pinned_.get()))
     return lose(open, StatusCode::kConflict, "the gateway is cut off");
   if (replies.ok()) {

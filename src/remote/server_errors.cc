@@ -75,6 +75,11 @@ Status untagged_as(StatusCode code, const Status& status) {
   return is_untagged(status) ? Status(code, std::string(status.message())) : status;
 }
 
+bool is_stop_notice(const client::Reply& reply) {
+  return client::error_kind(reply) == client::ErrorKind::kTryAgain &&
+         reply.text.ends_with("the node is stopping");
+}
+
 Status without_effect(const Status& status) {
   const bool is_plain = status.is(StatusCode::kIoError) && status.subcode() == StatusSubcode::kNone;
   return is_plain ? unreachable(status.message()) : status;

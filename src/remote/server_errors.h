@@ -20,6 +20,8 @@ Status untagged_as(StatusCode code, const Status& status);
 
 // Whether the server lacks the command, or the user may not run it with any arguments.
 bool refuses_command(const Status& failure);
+// A gateway's answer to the requests that its stop has cancelled, before it closes the connection.
+bool is_stop_notice(const client::Reply& reply);
 // For a failure of the router, which reports a write that may have been executed as a reply.
 Status without_effect(const Status& status);
 Status shard_has_moved();

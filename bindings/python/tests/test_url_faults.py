@@ -6,6 +6,7 @@ import os
 import signal
 import threading
 import time
+import types
 
 import pytest
 
@@ -102,6 +103,35 @@ def test_a_handle_learns_of_a_frozen_gateway_once(tmp_path):
     finally:
         for node in cluster.running():
             node.kill()
+
+
+class StoppingGateway(Proxy):
+    """Answers the first read of the value 4242 as a gateway does whose stop cancels that read."""
+
+    def _pump(self, source, sink, to_primary):
+        def recv(size):
+            data = source.recv(size)
+            if to_primary or self.has_struck.is_set() or b"$4\r\n4242\r\n" not in data:
+                return data
+            self.has_struck.set()
+            return data.replace(b"$4\r\n4242\r\n", b"-TRYAGAIN the node is stopping\r\n")
+
+        super()._pump(types.SimpleNamespace(recv=recv, shutdown=source.shutdown), sink, to_primary)
+
+
+@pytest.mark.parametrize("call, addresses", [
+    (lambda db: db["n"], 2), (lambda db: db.transact(lambda transaction: transaction["n"]), 1),
+    (lambda db: db.transact(lambda transaction: transaction["n"]), 2)])
+def test_a_call_outlives_the_stop_of_its_gateway(tmp_path, call, addresses):
+    [node] = Cluster(tmp_path / "cluster", nodes=1, shards=2, gateway=True).start().nodes
+    try:
+        node.gateway()("SET", "n", 4242)
+        with contextlib.closing(StoppingGateway(node.gateway_port)) as proxy:
+            places = [f"127.0.0.1:{port}" for port in (proxy.port, node.gateway_port)][:addresses]
+            with ashlar.connect("redis://" + ",".join(places)) as db:
+                assert call(db) == 4242 and proxy.has_struck.is_set()
+    finally:
+        node.kill()
 
 
 @pytest.mark.parametrize("call", [lambda db: db.increment("n", 0), lambda db: dict(db.items())["n"],
