@@ -1,8 +1,8 @@
 """The procedures of docs/guides/UPGRADING.md under load, starting from earlier releases' binaries.
 
-They are built from git history, unless ASHLAR_PREVIOUS_TOOLS (0.2.0), ASHLAR_GATEWAY_TOOLS (0.3.0)
-or ASHLAR_LATEST_TOOLS (0.4.0) names a folder that has that release's ashlar-server and
-libashlar_raft.so. Its Python package is looked for in ../bindings/python, as in a build folder.
+They are built from git history, unless ASHLAR_PREVIOUS_TOOLS (0.2.0), ASHLAR_GATEWAY_TOOLS (0.3.0),
+ASHLAR_LATEST_TOOLS (0.4.0) or ASHLAR_0_5_TOOLS names a folder that has that release's ashlar-server
+and libashlar_raft.so. Its Python package is looked for in ../bindings/python, as in a build folder.
 """
 import contextlib
 import os
@@ -32,6 +32,7 @@ pytestmark = pytest.mark.long
 PREVIOUS_COMMIT = "27ff404314e8222f099c4775a0f4f5c1d0f9ac2c"
 GATEWAY_COMMIT = "4f49dcfa3ed1992622ee9946388e39e96815146e"
 LATEST_COMMIT = "2c91bc4ea31a85a659640363804cc56b8a4f80c0"
+COMMIT_0_5 = "e8b483bbff86ee420a76923d25d241d0e0684dbc"
 PREVIOUS_FORMAT = BASELINE
 RAISE = "ASH.UPGRADE", "RAISE"
 PASSING_ERRORS = {"MOVED", "TRYAGAIN", "CLUSTERDOWN", "UNCERTAIN", "BROKEN", "CONFLICT",
@@ -71,8 +72,9 @@ def old(new):
     return server_of(PREVIOUS_COMMIT, "ASHLAR_PREVIOUS_TOOLS", new)
 
 
-@pytest.fixture(scope="module", ids=["0.3", "0.4"], params=[
-    (GATEWAY_COMMIT, "ASHLAR_GATEWAY_TOOLS"), (LATEST_COMMIT, "ASHLAR_LATEST_TOOLS")])
+@pytest.fixture(scope="module", ids=["0.3", "0.4", "0.5"], params=[
+    (GATEWAY_COMMIT, "ASHLAR_GATEWAY_TOOLS"), (LATEST_COMMIT, "ASHLAR_LATEST_TOOLS"),
+    (COMMIT_0_5, "ASHLAR_0_5_TOOLS")])
 def earlier(request, new):
     return server_of(*request.param, new)
 
@@ -213,6 +215,24 @@ def test_gateways_upgrade_node_by_node(tmp_path, earlier, new):
         assert find_anomaly(load.history, tmp_path / "history.txt") == ""
         assert {error.split()[0] for error in load.errors} <= PASSING_ERRORS
         cluster.check_replicas()
+
+
+def test_order_entry_continues_while_its_gateways_upgrade(tmp_path, monkeypatch, new):
+    """Its client uses the commands that release 0.5.0 lacks wherever a gateway has them."""
+    monkeypatch.syspath_prepend(pathlib.Path(new).resolve().parents[1] / "bindings/python")
+    from soak_orders import OrderTerminals
+    earlier = server_of(COMMIT_0_5, "ASHLAR_0_5_TOOLS", new)
+    cluster = FaultyCluster(tmp_path, shards=8, gateway=True)
+    first, second, third = cluster.nodes
+    first.program = second.program = third.program = earlier
+    with cluster, OrderTerminals([first.gateway_port, second.gateway_port], 0) as terminals:
+        for step in (first, new), (second, new), (second, earlier), (third, new), (second, new):
+            restart(*step)
+            cluster.settle()
+            goal = len(terminals.answered) + 100
+            wait_until(lambda: len(terminals.answered) > goal
+                       or any(run.done() for run in terminals.runs), 120)
+        terminals.finish()
 
 
 @pytest.mark.parametrize("older_nodes", [1, 2])
