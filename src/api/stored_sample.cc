@@ -9,6 +9,7 @@
 #include "filter/filter.h"
 #include "filter/path_text.h"
 #include "query/suspicions.h"
+#include "query/time_forms.h"
 
 namespace ashlar {
 namespace {
@@ -25,15 +26,29 @@ std::optional<Snapshot> leave_bound_transaction(const Database& database) {
 const std::vector<JsonValue>& StoredSample::documents() {
   if (documents_) return *documents_;
   std::vector<JsonValue>& found = documents_.emplace();
-  const std::string end =
-      call_.update != nullptr ? std::string(call_.key) + '\0' : end_of_prefix(prefix());
-  is_whole_ = !read(end, false, &found);
-  if (!is_whole_) read(end, true, &found);
+  is_whole_ = !read([&](std::string_view value) {
+    if (auto document = parse_json(value); document.ok()) found.push_back(*std::move(document));
+  });
   return found;
 }
 
-bool StoredSample::read(std::string_view end, bool reverse, std::vector<JsonValue>* found) const {
+bool StoredSample::may_mix_time_forms() const {
+  std::string form;
+  bool is_mixed = false;
+  read([&](std::string_view value) { is_mixed = is_mixed || !has_only_time_form(value, &form); });
+  return is_mixed;
+}
+
+bool StoredSample::read(const Visitor& visit) const {
+  const bool has_more = read_one_end(false, visit);
+  if (has_more) read_one_end(true, visit);
+  return has_more;
+}
+
+bool StoredSample::read_one_end(bool reverse, const Visitor& visit) const {
   const InnerCalls inner;
+  const std::string end =
+      call_.update != nullptr ? std::string(call_.key) + '\0' : end_of_prefix(prefix());
   const std::optional<Snapshot> outside = leave_bound_transaction(database_);
   const EntryRange entries = database_.range(
       prefix(), end,
@@ -44,8 +59,7 @@ bool StoredSample::read(std::string_view end, bool reverse, std::vector<JsonValu
     bytes += entry.value.size();
     if (bytes > kSampledBytes) break;
     ++values;
-    if (auto document = parse_json(entry.value); document.ok())
-      found->push_back(*std::move(document));
+    visit(entry.value);
   }
   // The user may not be allowed to list them.
   return entries.status().ok() && (values == kSampledValues || bytes > kSampledBytes);

@@ -1,6 +1,7 @@
 // Reads the documents by which a warning is confirmed or dropped.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -31,13 +32,18 @@ class StoredSample {
   const std::vector<JsonValue>& documents();
   // Whether documents() has returned all that there are.
   bool is_whole() const { return is_whole_; }
+  // False if the times in their texts all have one form. It parses no document.
+  bool may_mix_time_forms() const;
   // Queries all documents. True if one matches, or if the query fails or takes too much work.
   bool may_hold(const FilterNodePtr& filter) const;
   bool has_index_on(const SingularPath& path) const;
 
  private:
-  // Returns whether it has left out values.
-  bool read(std::string_view end, bool reverse, std::vector<JsonValue>* found) const;
+  using Visitor = std::function<void(std::string_view value)>;
+
+  // Both return whether they have left out values.
+  bool read(const Visitor& visit) const;
+  bool read_one_end(bool reverse, const Visitor& visit) const;
 
   const Database& database_;
   const rpc::Call& call_;

@@ -210,6 +210,8 @@ void UsageCheck::check_result(const rpc::Call& call, bool is_empty, bool may_hav
   StoredSample sample(*database_, call);
   for (Suspicion& suspicion : suspicions) {
     if (is_known(suspicion.subject)) continue;
+    // A right sort by time never proves harmless, so its later checks must be cheap.
+    if (suspicion.sorted_times && number > 0 && !sample.may_mix_time_forms()) continue;
     const Suspicion::Verdict verdict = suspicion.judge(sample.documents());
     if (verdict == Suspicion::Verdict::kHarmlessSoFar) continue;
     const FilterNodePtr& excuse = suspicion.excuse;

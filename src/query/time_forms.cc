@@ -2,6 +2,7 @@
 
 #include <re2/re2.h>
 
+#include <algorithm>
 #include <string>
 
 namespace ashlar {
@@ -22,14 +23,31 @@ std::string same_ending(const std::string& time, const std::string& zone, TimeUs
   return RE2::PartialMatch(time, kNodeEnding) ? kNodeEnding : kImportedEnding;
 }
 
+// The position of the next colon that follows a date and an hour, or npos.
+std::size_t find_time(std::string_view text, std::size_t from) {
+  constexpr std::size_t kFromDay = std::size("-04T07") - 1;
+  std::size_t at = text.find(':', std::max(from, kFromDay));
+  for (; at != text.npos; at = text.find(':', at + 1)) {
+    if (text[at - kFromDay] == '-' && (text[at - 3] == 'T' || text[at - 3] == ' ')) break;
+  }
+  return at;
+}
+
 }  // namespace
 
 bool may_hold_time(std::string_view text) {
-  constexpr std::size_t kFromDay = std::size("-04T07") - 1;
-  for (std::size_t at = text.find(':', kFromDay); at != text.npos; at = text.find(':', at + 1)) {
-    if (text[at - kFromDay] == '-' && (text[at - 3] == 'T' || text[at - 3] == ' ')) return true;
+  return find_time(text, 0) != text.npos;
+}
+
+bool has_only_time_form(std::string_view text, std::string* form) {
+  for (std::size_t at = find_time(text, 0); at != text.npos; at = find_time(text, at + 1)) {
+    const std::string_view rest =
+        text.substr(std::min(text.find_first_not_of("0123456789:.", at), text.size()));
+    const std::string own = text[at - 3] + std::string(rest.substr(0, rest.find('"')));
+    if (form->empty()) *form = own;
+    if (own != *form) return false;
   }
-  return false;
+  return true;
 }
 
 FilterNodePtr make_other_time_form(const SingularPath& path, const JsonValue& time, TimeUse use) {

@@ -63,7 +63,7 @@ class Ref {
     std::swap(object_, other.object_);
     return *this;
   }
-  ~Ref() {
+  [[gnu::always_inline]] ~Ref() {  // most are empty by now
     if (object_ != nullptr) drop(object_);
   }
 
