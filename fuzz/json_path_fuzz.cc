@@ -7,6 +7,7 @@
 #include "document/json_path.h"
 #include "document/json_path_test_support.h"
 #include "document/json_text.h"
+#include "document/path_parser.h"
 #include "fuzz.h"
 
 namespace ashlar::json_path_fuzz {
@@ -49,6 +50,8 @@ void check_singular_path(std::string_view text, const JsonValue& document) {
   const auto again = SingularPath::parse(normalized);
   ASHLAR_CHECK(again.ok() && again->to_string() == normalized);
   ASHLAR_CHECK(again->find(document) == found);
+  // A singular path may have one step more than a query.
+  if (path->steps().size() > std::size_t{kMaximumPathSegments}) return;
   const auto query = JsonPath::parse(normalized);
   ASHLAR_CHECK(query.ok());
   const auto selected = query->select(document);

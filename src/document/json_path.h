@@ -42,8 +42,8 @@ const JsonValue* find_child(const JsonValue& value, const PathStep& step);
 // Threads: as a plain value.
 class SingularPath {
  public:
-  //   kInvalidArgument  no singular path, or one of more than 1000 steps; the message has the
-  //   offset.
+  //   kInvalidArgument  no singular path, or one of more than 1000 steps besides a first that has
+  //   no dot before it; the message has the offset.
   static Result<SingularPath> parse(std::string_view text);
   // Like parse(), but an unquoted name may start with a digit (sales.2023, items.0.price, 404),
   // except directly after "$.", and may hold hyphens (e-mail).

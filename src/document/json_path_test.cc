@@ -289,6 +289,19 @@ TEST(JsonPath, LengthIsLimited) {
   EXPECT_FALSE(JsonPath::parse("$[?" + path + "]").ok());
 }
 
+TEST(SingularPath, NormalizedFormOfTheLongestPathIsAccepted) {
+  std::string text = "a";
+  for (int i = 0; i < kMaximumPathSegments; ++i) text += ".a";
+  const std::string normalized = SingularPath::parse(text).value().to_string();
+  for (const std::string& spelling : {normalized, normalized.substr(1)}) {
+    const auto path = SingularPath::parse(spelling);
+    ASSERT_TRUE(path.ok()) << path.status().to_string();
+    EXPECT_EQ(path->to_string(), normalized);
+    EXPECT_FALSE(SingularPath::parse(spelling + "['a']").ok());
+  }
+  EXPECT_FALSE(SingularPath::parse(text + ".a").ok());
+}
+
 TEST(SingularPath, FindsTheOneValue) {
   const JsonValue document = json(R"({"a":{"b c":[1,{"d":2}]},"$":3})");
   const auto found = [&](std::string_view text) -> std::string {

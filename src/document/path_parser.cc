@@ -28,6 +28,9 @@ Result<PathQuery> PathParser::parse() {
 }
 
 Result<PathQuery> PathParser::parse_shorthand() {
+  // A leading name does not count toward the limit. The same holds in brackets, so that the
+  // normalized form of every accepted path is accepted too.
+  if (scanner_.stands_at("$[") || scanner_.stands_at("[")) --segments_;
   if (scanner_.stands_at("$")) return parse();
   if (!is_utf8(text_)) return PathScanner::error_at(first_invalid_utf8(text_), "not UTF-8");
   PathQuery query;
