@@ -104,6 +104,9 @@ class EngineFaults : public testing::Test {
         ASSERT_TRUE(open(*env, &engine).ok());
         env->advance(std::chrono::milliseconds(100));  // a small database then loads its tables
         env->run_background();
+        if (repeats_work_) {
+          ASSERT_TRUE(work(*env, &engine).ok());
+        }
       }
       const uint64_t before = env->calls(call);
       env->inject({.call = call, .skip = skip});
@@ -118,6 +121,7 @@ class EngineFaults : public testing::Test {
 
   SimEnv base_{1};
   Entries entries_;
+  bool repeats_work_ = false;  // fail_each() first does the work without a fault
 };
 
 void expect_ok_or_failed(const Status& status, bool failed) {
@@ -198,6 +202,8 @@ TEST_F(EngineFaults, FailedCallWhileCopyingLeavesAWholeCopyOrNone) {
 }
 
 TEST_F(EngineFaults, FailedReadIsAFindingOfVerify) {
+  // The first verification also starts the WAL, which replaces a reserve that it cannot open.
+  repeats_work_ = true;
   for (const SimCall call : {SimCall::kRead, SimCall::kOpen, SimCall::kSize, SimCall::kList}) {
     std::size_t problems = 0;
     fail_each(
