@@ -42,6 +42,7 @@ SimDisk::SimDisk() : stamp_(new_stamp()) {
 SimDisk SimDisk::clone() {
   SimDisk copy;
   copy.nodes_ = nodes_;
+  copy.named_ = named_;
   copy.power_cuts_ = power_cuts_;
   stamp_ = new_stamp();  // [SIM-1]
   return copy;
@@ -150,20 +151,14 @@ SimFileId SimDisk::lookup(const SimName& name) const {
 }
 
 void SimDisk::assign(const SimName& name, SimFileId id) {
+  if (const SimFileId old = lookup(name); old != kNoSimFile) named_.erase(named_.find(old));
   auto& entries = nodes_.at(name.folder).entries;
   if (id == kNoSimFile) {
     entries.erase(name.name);
   } else {
     entries[name.name] = id;
+    named_.insert(id);
   }
-}
-
-bool SimDisk::has_name(SimFileId id) const {
-  return std::any_of(nodes_.begin(), nodes_.end(), [&](const auto& node) {
-    const auto& entries = node.second.entries;
-    return std::any_of(entries.begin(), entries.end(),
-                       [&](const auto& entry) { return entry.second == id; });
-  });
 }
 
 SimName SimDisk::locate(std::string_view path) const {
@@ -194,11 +189,15 @@ void SimDisk::reach(SimFileId id, std::map<SimFileId, Node>* reached) {
   if (node.empty()) return;
   const auto entries = node.mapped().entries;
   reached->insert(std::move(node));
-  for (const auto& entry : entries) reach(entry.second, reached);
+  for (const auto& entry : entries) {
+    named_.insert(entry.second);
+    reach(entry.second, reached);
+  }
 }
 
 void SimDisk::drop_unreachable() {
   std::map<SimFileId, Node> reached;
+  named_.clear();
   reach(kSimRoot, &reached);
   nodes_ = std::move(reached);
 }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -75,7 +76,7 @@ class SimDisk {
   const std::map<std::string, SimFileId>& entries(SimFileId folder) const {
     return nodes_.at(folder).entries;
   }
-  bool has_name(SimFileId id) const;
+  bool has_name(SimFileId id) const { return named_.contains(id); }
   // Where `path` leads: its folder's id (kNoSimFile if there is none) and its last part, empty for
   // the root.
   SimName locate(std::string_view path) const;
@@ -120,6 +121,7 @@ class SimDisk {
   uint64_t stamp_;
   uint64_t power_cuts_ = 0;
   std::map<SimFileId, Node> nodes_;
+  std::multiset<SimFileId> named_;  // once for each entry of a folder
 };
 
 }  // namespace ashlar

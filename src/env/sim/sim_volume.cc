@@ -110,8 +110,7 @@ Result<SimHandle> SimVolume::create(const std::string& path, const FileOptions& 
 void SimVolume::close(const SimHandle& handle) {
   const std::lock_guard lock(mutex_);
   if (--users_[handle.file] == 0) users_.erase(handle.file);
-  // Most files still have their path, which saves a search of all folders.
-  if (disk_.find(*handle.path) != handle.file) release_if_unused(handle.file);
+  release_if_unused(handle.file);
 }
 
 void SimVolume::release_if_unused(SimFileId file) {
