@@ -393,6 +393,13 @@ def test_copies_are_as_private_as_the_database(follow, request):
     assert stat.S_IMODE(os.stat("archive").st_mode) == 0o700
 
 
+def test_a_follower_that_is_stopped_names_its_unfinished_upload(follow):
+    ashlar("db", "set", "n", 1)
+    follower = follow("db", "--follow", "--after", "sleep 600").catch_up()
+    assert follower.stop() == 12
+    assert "the --after command was stopped before it had finished" in follower.log.read_text()
+
+
 def test_a_disk_without_inodes_is_full(mount, start_server):
     disk, port = mount("size=512m,nr_inodes=100"), AdminPort(free_port())
     start_server("--dir", disk / "db", "--admin-port", port.port)

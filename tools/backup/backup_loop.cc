@@ -61,7 +61,11 @@ Status BackupLoop::run(const Steps& steps, std::chrono::microseconds first_delay
     });
     status = plan_.repeats() ? repeat(steps, first_delay) : steps.back_up();
     steps.on_end();
-    if (status.ok() && uploads_) status = uploads_->finish();
+    if (status.ok() && uploads_) {
+      status = uploads_->finish();
+      // The error itself is shown only as "interrupted".
+      if (status.is(StatusCode::kAborted)) note(fmt::format("warning: {}", status.message()));
+    }
   }
   write_status();
   return status;
