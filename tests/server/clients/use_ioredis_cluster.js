@@ -70,6 +70,8 @@ async function outlastsAFailover() {
   await writeAcrossFailover(cluster, (await cluster.cluster("SLOTS"))[0][2][1]);
   await eventually(async () => {
     await cluster.del("{t}a");
+    // Leaders are rebalanced after the failover, and the client learns of that only from MOVED.
+    await Promise.all(keys.map((key) => cluster.get(key)));
     await findsEachKeyOnOneMaster();
   });
 }
