@@ -257,6 +257,11 @@ def soak(nodes, ports, options, maintenance):
     live_bytes = options.data * options.memory * MIB
     drivers = [Driver(workload(live_bytes, options.rate), port)
                for workload, port in zip(WORKLOADS, itertools.cycle(ports))]
+    if options.orders:
+        # First, because it ends with a compaction. The other data would then start in a few large
+        # files, and the early window would not show the steady state.
+        from soak_orders import load_orders
+        load_orders(ports)
     print(f"loading {live_bytes / MIB:.0f} MiB through port", *ports, flush=True)
     with ThreadPoolExecutor(len(drivers)) as pool:
         for group in drivers[:-1], drivers[-1:]:

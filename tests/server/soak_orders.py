@@ -18,16 +18,24 @@ ROWS = Scale(0.01)
 MOST_FAILURES = 3 * TERMINALS  # a split or a failover can end each terminal's transaction
 
 
+def connected(ports):
+    url = "redis://" + ",".join(f"127.0.0.1:{port}" for port in ports)
+    return contextlib.closing(AshlarStore(ashlar.connect(url, timeout=60)))
+
+
+def load_orders(ports):
+    with connected(ports) as store:
+        store.load(ROWS)
+
+
 class OrderTerminals(contextlib.AbstractContextManager):
     """Each terminal runs a transaction and pauses. The consistency conditions hold at the end."""
 
     def __init__(self, ports, pause_seconds):
-        self.url = "redis://" + ",".join(f"127.0.0.1:{port}" for port in ports)
+        self.ports = ports
         self.pause_seconds = pause_seconds
         self.is_over = threading.Event()
         self.ledger, self.answered, self.failures = Ledger(), [], []
-        with self.connected() as store:
-            store.load(ROWS)
         self.pool = ThreadPoolExecutor(TERMINALS)
         self.runs = [self.pool.submit(self.work, number) for number in range(TERMINALS)]
 
@@ -35,11 +43,8 @@ class OrderTerminals(contextlib.AbstractContextManager):
         self.is_over.set()
         self.pool.shutdown()
 
-    def connected(self):
-        return contextlib.closing(AshlarStore(ashlar.connect(self.url, timeout=60)))
-
     def work(self, number):
-        with self.connected() as store:
+        with connected(self.ports) as store:
             for request in requests(ROWS, number, seed=number):
                 try:
                     self.ledger.acknowledge(request, store.run(request))
@@ -57,7 +62,7 @@ class OrderTerminals(contextlib.AbstractContextManager):
         for run in self.runs:
             run.result()
         assert self.ledger.orders and self.ledger.payments
-        with self.connected() as store:
+        with connected(self.ports) as store:
             problems = check(store, ROWS, self.ledger)
         assert not problems, problems
         print(f"the order entry's {len(self.answered)} transactions left consistent tables; "

@@ -220,12 +220,16 @@ def test_gateways_upgrade_node_by_node(tmp_path, earlier, new):
 def test_order_entry_continues_while_its_gateways_upgrade(tmp_path, monkeypatch, new):
     """Its client uses the commands that release 0.5.0 lacks wherever a gateway has them."""
     monkeypatch.syspath_prepend(pathlib.Path(new).resolve().parents[1] / "bindings/python")
-    from soak_orders import OrderTerminals
+    from soak_orders import OrderTerminals, load_orders
     earlier = server_of(COMMIT_0_5, "ASHLAR_0_5_TOOLS", new)
     cluster = FaultyCluster(tmp_path, shards=8, gateway=True)
     first, second, third = cluster.nodes
     first.program = second.program = third.program = earlier
-    with cluster, OrderTerminals([first.gateway_port, second.gateway_port], 0) as terminals:
+    ports = [first.gateway_port, second.gateway_port]
+    with contextlib.ExitStack() as stack:
+        stack.enter_context(cluster)
+        load_orders(ports)
+        terminals = stack.enter_context(OrderTerminals(ports, 0))
         for step in (first, new), (second, new), (second, earlier), (third, new), (second, new):
             restart(*step)
             cluster.settle()
