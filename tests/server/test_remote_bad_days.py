@@ -11,6 +11,7 @@ import contextlib
 import os
 import random
 import signal
+import struct
 import threading
 import time
 
@@ -37,6 +38,12 @@ def keys_of(client):
     strings = client.pipeline([["GETEX", name] for name in names])
     return {name.decode(): client("SORT_RO", name, "BY", "nosort") if isinstance(value, Error)
             else value for name, value in zip(names, strings) if value is not None}
+
+
+def has_open_batch(target):
+    """Whether the marker has an intent, an entry without a value (tools/migrate/marker.h)."""
+    entries = b"".join(target("GETRANGE", MARKER, 0, -1).split(b"\n", 3)[3:])
+    return any(entry and entry % 2**20 == 0 for entry, in struct.iter_unpack("<Q", entries))
 
 
 class Writer:
@@ -142,6 +149,8 @@ class Day(contextlib.ExitStack):
         if self.is_replacing or self.chance.randrange(2):
             self.kill()
         overwrites = not self.is_running() and self.chance.randrange(2)
+        # Nor can a rerun see that among the keys that were being copied at the kill.
+        overwrites = overwrites and not has_open_batch(self.target)
         key = f"{'cold' if overwrites else 'order'}:{self.chance.randrange(300)}"
         send(self.target, ["SET", key, len(self.steps)])
         self.protected[key], self.may_refuse = b"%d" % len(self.steps), True
