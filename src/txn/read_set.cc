@@ -13,8 +13,6 @@
 namespace ashlar {
 namespace {
 
-constexpr std::size_t kShownKeyBytes = 64;
-
 std::string describe_stored_key(std::string_view key) {
   if (is_system_key(key)) return "an index's entry";
   key = user_key(key);

@@ -107,6 +107,9 @@ class ReadSet {
   ReadRange* further_system_keys_ = nullptr;
 };
 
+// A conflict's message shows at most this much of the key.
+inline constexpr std::size_t kShownKeyBytes = 64;
+
 // The kConflict for a stored key that another commit has changed.
 Status conflict_on(std::string_view key);
 // The kConflict for a stored key that has expired since the transaction began.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/printable.h"
+#include "txn/read_set.h"
 
 namespace ashlar {
 namespace {
@@ -35,14 +36,13 @@ std::optional<Warning> check_wildcard(std::string_view prefix) {
 std::optional<Warning> check_conflict(std::string_view message,
                                       const std::vector<std::string>& outside_writes) {
   constexpr std::string_view kChanged = "another commit changed ";
-  constexpr std::size_t kQuotedKeyBytes = 64;
   const std::size_t at = message.find(kChanged);
   if (at == std::string_view::npos) return std::nullopt;
   message.remove_prefix(at + kChanged.size());
   const auto may_be_named = [&](const std::string& key) {
     return key.empty() || !message.starts_with("key '") ||
-           message.starts_with("key '" + key.substr(0, kQuotedKeyBytes) +
-                               (key.size() > kQuotedKeyBytes ? "" : "'"));
+           message.starts_with("key '" + key.substr(0, kShownKeyBytes) +
+                               (key.size() > kShownKeyBytes ? "" : "'"));
   };
   if (std::ranges::none_of(outside_writes, may_be_named)) return std::nullopt;
   return Warning{Warning::Kind::kTransaction,
