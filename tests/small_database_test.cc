@@ -95,6 +95,19 @@ class SmallDatabase : public testing::Test {
   Options options_{.memory_budget = 256 * kMiB};
 };
 
+TEST_F(SmallDatabase, FlushAtRestLeavesOneMemtable) {
+  auto database = open();
+  const uint64_t first_bytes = database->statistics().memory_used;
+  for (int round = 1; round <= 2; ++round) {
+    const uint64_t flushes = database->statistics().flushes;
+    for (int version = 0; version < 300; ++version) ASSERT_OK(write_all(*database, 100, round));
+    let_pass(5s);
+    ASSERT_GT(database->statistics().flushes, flushes);
+    EXPECT_LT(database->statistics().memory_used, first_bytes + kMiB);
+    expect_all(*database, 100, round);
+  }
+}
+
 TEST_F(SmallDatabase, RestsInSmallFilesAndGrowsAgain) {
   for (const uint64_t budget : {256 * kMiB, uint64_t{Options::kMinimumMemoryBudget}}) {
     options_.memory_budget = budget;

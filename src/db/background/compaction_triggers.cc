@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/best_effort.h"
+#include "db/log/ballast_plan.h"
 #include "read/entry_estimate.h"
 
 namespace ashlar {
@@ -94,7 +95,12 @@ void CompactionTriggers::check_idle() {
   pools_.budget.spare_memory().drop();
   memtables_.drop_next_memtable();
   memory_.lend_memtable_memory(0);
-  log_maintenance_.drop_unused_segments();
+  log_maintenance_.drop_unused_segments();  // may replace the empty memtable
+  // The pooled memory of a replaced memtable can be many times a small database's data.
+  if (stored_bytes_of(*views_.current()) < kSmallDatabaseBytes) {
+    pools_.memtable_memory.trim(0);
+    memory_.update_cache_capacity();
+  }
   scheduler_.schedule_settling(false);
 }
 
