@@ -1,4 +1,5 @@
-cmake_minimum_required(VERSION 3.25)
+# CONTRIBUTING.md explains why older tools can still build the product.
+cmake_minimum_required(VERSION 3.25...4.4)
 project(ashlar VERSION 0.6.0 LANGUAGES CXX DESCRIPTION "An embedded key-value database engine")
 
 # src/base/coding.h checks the byte order.
@@ -6,9 +7,11 @@ if(CMAKE_SIZEOF_VOID_P LESS 8)
   message(FATAL_ERROR "Ashlar needs a 64-bit target.")
 endif()
 
-set(CMAKE_CXX_STANDARD 20)
+# The public headers need only C++20.
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 # The library is optimised by default, unless a parent project has chosen a level without a type.
 get_directory_property(inherited_options COMPILE_OPTIONS)

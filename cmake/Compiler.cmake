@@ -53,7 +53,7 @@ target_compile_options(ashlar_flags INTERFACE
 # builds, whose -Wno-error would otherwise cover it.
 target_compile_options(ashlar_flags INTERFACE
   $<$<AND:${develops},$<CXX_COMPILER_ID:Clang>>:-Wthread-safety;-Werror=thread-safety>)
-# Clang 19 reports a deprecated call inside std::stable_sort of libstdc++ 12. g++ keeps the warning.
+# Clang reports a deprecated call inside std::stable_sort of libstdc++ 12. g++ keeps the warning.
 target_compile_options(ashlar_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)
 if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # It takes a file that is compiled with others for a header, and the others' names for its own.

@@ -92,18 +92,19 @@ set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
 
 include(CPack)
 
-if(ASHLAR_TESTS AND ASHLAR_INSTALL AND ASHLAR_TOOLS AND ASHLAR_HAS_BRIDGE
-    AND TARGET ashlar_python AND TARGET ashlar_node AND NOT ASHLAR_SANITIZE)
-  add_test(NAME packages COMMAND ${PROJECT_SOURCE_DIR}/scripts/packages_test ${PROJECT_BINARY_DIR}
-    ${PROJECT_BINARY_DIR}/packages-test)
-  # The lock is for `npm pack`, which writes into the source tree.
-  set_tests_properties(packages PROPERTIES TIMEOUT 5400 LABELS long SKIP_RETURN_CODE 77
-    RESOURCE_LOCK npm_pack)
-endif()
-if(ASHLAR_TESTS AND ASHLAR_SERVER AND TARGET ashlar_python AND TARGET ashlar_node
+if(ASHLAR_TESTS AND ASHLAR_HAS_BRIDGE AND TARGET ashlar_python AND TARGET ashlar_node
     AND NOT ASHLAR_SANITIZE)
-  add_test(NAME portable COMMAND ${PROJECT_SOURCE_DIR}/tests/portable/run ${PROJECT_BINARY_DIR}
+  # A bare system lacks a newer compiler's libstdc++, so these tests pack a build of their own.
+  set(packed ${PROJECT_BINARY_DIR}/system)
+  add_test(NAME system_build WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} COMMAND sh -c
+    [["$0" --preset system -B "$1" && "$0" --build "$1" --parallel "$(cmake/build_jobs 1500)"]]
+    ${CMAKE_COMMAND} ${packed})
+  set_tests_properties(system_build PROPERTIES TIMEOUT 3000 LABELS long FIXTURES_SETUP packed)
+  add_test(NAME packages COMMAND ${PROJECT_SOURCE_DIR}/scripts/packages_test ${packed}
+    ${PROJECT_BINARY_DIR}/packages-test)
+  add_test(NAME portable COMMAND ${PROJECT_SOURCE_DIR}/tests/portable/run ${packed}
     ${PROJECT_BINARY_DIR}/portable-test)
-  set_tests_properties(portable PROPERTIES TIMEOUT 3000 LABELS long SKIP_RETURN_CODE 77
-    RESOURCE_LOCK npm_pack)
+  # The lock is for `npm pack`, which writes into the source tree.
+  set_tests_properties(packages portable PROPERTIES TIMEOUT 5400 LABELS long SKIP_RETURN_CODE 77
+    RESOURCE_LOCK npm_pack FIXTURES_REQUIRED packed)
 endif()

@@ -1,19 +1,33 @@
 # shellcheck shell=bash
 # Finds out what is installed without a package manager. scripts/dependencies sources it.
 
-# old_tools COMPILER: prints a line for the compiler and for CMake if it is installed but too old.
+# old_tools COMPILER CLANG GCC CMAKE NODE: prints a line for each tool that is installed, but older
+# than the given version.
 old_tools() {
   local clang gcc version
   # shellcheck disable=SC2086  # CXX may have several words
   read -r clang gcc < <($1 -E -P -x c++ - <<<'__clang_major__ __GNUC__' 2>/dev/null | grep .) || true
   if [[ $clang =~ ^[0-9]+$ ]]; then
-    ((clang >= 16)) || echo "$1 is Clang $clang, which is too old; set CXX to Clang 19 or g++ 12 or later."
+    ((clang >= $2)) || echo "$1 is Clang $clang, which is too old; set CXX to Clang $2 or g++ $3 or later."
   elif [[ $gcc =~ ^[0-9]+$ ]]; then
-    ((gcc >= 12)) || echo "$1 is g++ $gcc, which is too old; set CXX to g++ 12 or later."
+    ((gcc >= $3)) || echo "$1 is g++ $gcc, which is too old; set CXX to g++ $3 or later."
+  fi
+  if [[ $(node --version 2>/dev/null) =~ ^v([0-9]+) ]] && ((BASH_REMATCH[1] < $5)); then
+    echo "Node.js ${BASH_REMATCH[1]} is too old; put $5 or later on PATH."
   fi
   version=$(cmake --version 2>/dev/null | sed -n 's/^cmake.* version //p') || return 0
-  printf '%s\n' 3.25 "$version" | sort -CV ||
-    echo "CMake $version is too old; put 3.25 or later on PATH."
+  printf '%s\n' "$4" "$version" | sort -CV ||
+    echo "CMake $version is too old; put $4 or later on PATH."
+}
+
+# Prints the preset with which to build packages. They must load with the system's libstdc++, so a
+# newer compiler on PATH is used only if CXX names it.
+package_preset() {
+  if [[ -z ${CXX-} && -x /usr/bin/c++ && ! $(command -v c++) -ef /usr/bin/c++ ]]; then
+    echo system
+  else
+    echo release
+  fi
 }
 
 IFS=: read -ra prefixes <<<"${CMAKE_PREFIX_PATH-}"

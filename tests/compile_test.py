@@ -92,7 +92,7 @@ REFUSED = [
 FIRST_LINE = PRELUDE.count("\n") + 1
 
 
-@pytest.fixture(params=["g++", "clang++-19"])
+@pytest.fixture(params=["g++", "clang++-22"])
 def diagnose(request):
     if shutil.which(request.param) is None:
         pytest.skip(f"needs {request.param}")

@@ -2,7 +2,7 @@
 #
 #   cmake -B build -D CMAKE_PREFIX_PATH=PREFIX && cmake --build build      (this file)
 #   g++ -std=c++20 main.cc $(pkg-config --cflags --libs ashlar)            (no CMake)
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 3.22...4.4)
 project(ashlar_consumer LANGUAGES CXX)
 
 find_package(Ashlar 0.1 REQUIRED)

@@ -120,13 +120,16 @@ bool tests_value(std::string_view name) {
   return is_operator_name(name) && name != "$and" && name != "$or" && name != "$nor";
 }
 
+Result<FilterNodePtr> read_value_filter(const JsonValue& operators) {
+  return read_json_filter(JsonValue::object({{"$", operators}}));
+}
+
 // Operators test the element as they would a field. Any other object is a filter on objects.
 Result<ElementTest> read_pull_condition(const JsonValue& condition) {
   if (!condition.is_object()) return equals_any_of(JsonValue::Array(1, condition));
   const bool is_of_value = has_member(condition, tests_value);
-  ASHLAR_TRY_ASSIGN(
-      const FilterNodePtr filter,
-      read_json_filter(is_of_value ? JsonValue::object({{"$", condition}}) : condition));
+  ASHLAR_TRY_ASSIGN(const FilterNodePtr filter,
+                    is_of_value ? read_value_filter(condition) : read_json_filter(condition));
   ASHLAR_TRY(refuse_key_condition(*filter, "$pull"));
   const FilterSize size = filter_size(*filter);
   const auto is_match = [filter, is_of_value](const JsonValue& element) {

@@ -2,7 +2,6 @@
 import functools
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 
@@ -31,10 +30,6 @@ def run_program(*command, stdin="", env=None, seconds=PROGRAM_SECONDS):
     return result.stdout
 
 
-def node_version():
-    return int(re.match(r"v(\d+)", run_program("node", "--version"))[1])
-
-
 def copy_clients(parent, overlay):
     """Copies clients/ with its packages. Those of its subfolder `overlay` take precedence."""
     def install(place, *arguments):
@@ -52,13 +47,8 @@ def copy_clients(parent, overlay):
 
 @pytest.fixture(scope="session")
 def node_folder(tmp_path_factory):
-    """A copy of clients/ with the packages. On Node.js 18, older clients hide the newest."""
-    return copy_clients(tmp_path_factory.mktemp("node"), "node18" if node_version() < 20 else None)
-
-
-def ioredis_protocols():
-    """ioredis has RESP3 since version 6, which needs Node.js 20."""
-    return [2, 3] if node_version() >= 20 else [2]
+    """A copy of clients/ with the packages."""
+    return copy_clients(tmp_path_factory.mktemp("node"), None)
 
 
 def run_node_script(node_folder, port, script, *arguments):

@@ -6,7 +6,7 @@ import pytest
 import redis
 
 from client import encode
-from programs import CLIENTS, ioredis_protocols, run_program
+from programs import CLIENTS, run_program
 from servers import wait_until
 
 
@@ -190,7 +190,7 @@ def test_hiredis(server, tmp_path):
     assert run_program(tmp_path / "use_hiredis", server.port) == "passed\n"
 
 
-@pytest.mark.parametrize("protocol", ioredis_protocols())
+@pytest.mark.parametrize("protocol", [2, 3])
 def test_ioredis(run_node, protocol):
     run_node("use_ioredis.js", protocol)
 

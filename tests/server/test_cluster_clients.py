@@ -10,8 +10,7 @@ import sys
 import pytest
 
 from cluster import Cluster
-from programs import (CLIENTS, ROOT, bare_environment, copy_clients, ioredis_protocols,
-                      run_node_script, run_program)
+from programs import CLIENTS, ROOT, bare_environment, copy_clients, run_node_script, run_program
 from servers import wait_until
 
 PASSWORD = "open sesame"
@@ -116,7 +115,7 @@ def newest_protocol_by_default(script, protocols):
 
 
 @pytest.mark.parametrize("script, protocol", [
-    *newest_protocol_by_default("use_ioredis_cluster.js", ioredis_protocols()),
+    *newest_protocol_by_default("use_ioredis_cluster.js", [2, 3]),
     *newest_protocol_by_default("use_node_redis_cluster.js", [2, 3])])
 def test_node_clients(cluster, node_folder, script, protocol):
     run_node_script(node_folder, cluster.nodes[0].port, script, protocol,

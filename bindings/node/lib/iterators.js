@@ -48,7 +48,7 @@ const IteratorPrototype = Object.getPrototypeOf(Object.getPrototypeOf([].values(
 // A class, because a generator takes twice as long for each entry.
 class SyncIterator {
   #db;
-  /** @type {Cursor | undefined} */
+  /** @type {InstanceType<typeof Cursor> | undefined} */
   #cursor;
   #keyEncoding;
   #valueEncoding;

@@ -79,7 +79,6 @@ class ChainedBatch extends AbstractChainedBatch {
   #operations = [];
 
   constructor(db) {
-    // @ts-expect-error: abstract-level's types omit the options.
     super(db, { add: true });
   }
 

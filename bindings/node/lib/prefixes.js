@@ -76,8 +76,8 @@ function checkClearOptions(level, options, extra) {
 }
 
 /**
- * @template {new (...args: any[]) => import("abstract-level").AbstractLevel<any, any, any>} T
- * @param {T} Base
+ * @typedef {new (...args: any[]) => import("abstract-level").AbstractLevel<any, any, any>} Class
+ * @param {Class} Base
  */
 function takingPrefixes(Base) {
   return class extends Base {

@@ -12,6 +12,8 @@ const { Store, methodsOf } = require("./store");
 const { TransactionWatch } = require("./watch");
 const { showWarnings } = require("./warnings");
 
+/** @typedef {[boolean, boolean, boolean | undefined, number, number, boolean]} Settings */
+
 // Set by commit() and rollback().
 const kEndedByCaller = Symbol("endedByCaller");
 const kAwaitCalls = Symbol("awaitCalls");
@@ -53,6 +55,7 @@ class Transaction extends Store {
   }
 
   #handle;
+  /** @type {Settings} */
   #settings;
   #mayQueue;
   #pendingWrites = new Set();
@@ -62,7 +65,7 @@ class Transaction extends Store {
 
   constructor(db, options, conflicts, isLast) {
     const given = knownOptions(options, Transaction.OPTIONS);
-    /** @type {[boolean, boolean, boolean | undefined, number, number, boolean]} */
+    /** @type {Settings} */
     const settings = [
       choice(given.isolation ?? "serializable", "isolation",
         { serializable: true, snapshot: false }),

@@ -39,6 +39,7 @@ function showWarnings() {
 const endsWithWildcard = (key) => ["*", "%", 0x2a, 0x25].includes(key.at(-1));
 
 // The method of a database or transaction that checks such a prefix against the stored keys.
+/** @type {any} */
 const kCheckWildcard = Symbol("checkWildcard");
 
 module.exports = { endsWithWildcard, kCheckWildcard, showWarnings, warn };

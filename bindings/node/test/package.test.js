@@ -8,7 +8,7 @@ const { spawnSync } = require("node:child_process");
 const fs = require("node:fs");
 const path = require("node:path");
 const { test } = require("node:test");
-const { newFolder } = require("./support");
+const { TSC, newFolder } = require("./support");
 
 const ROOT = path.resolve(__dirname, "../../..");
 const README = fs.readFileSync(path.join(__dirname, "../README.md"), "utf8");
@@ -70,7 +70,7 @@ test("from a tarball", async (t) => {
     const files = ["usage.mts", "usage.cts"];
     for (const file of files) fs.copyFileSync(`${__dirname}/usage.mts`, path.join(project, file));
     const typeRoots = path.resolve(require.resolve("@types/node/package.json"), "../..");
-    run(project, {}, process.execPath, require.resolve("typescript/bin/tsc"),
+    run(project, {}, process.execPath, TSC,
       "--strict", "--noEmit", "--module", "node16", "--lib", "esnext", "--typeRoots", typeRoots,
       "--types", "node", ...files);
   });

@@ -10,6 +10,7 @@ const path = require("node:path");
 const { setTimeout: sleep } = require("node:timers/promises");
 
 const LIBRARY = path.resolve(__dirname, "../lib");
+const TSC = path.resolve(require.resolve("typescript/package.json"), "../bin/tsc");
 // What withDatabase() and withTarget() give: exclusive, guest, server or gateway.
 const MODE = process.env.ASHLAR_MODE ?? "exclusive";
 const ON_SERVER = MODE === "server" || MODE === "gateway";
@@ -122,6 +123,6 @@ function runScript(main, ...args) {
 }
 
 module.exports = {
-  MODE, ON_SERVER, SMALL, keepFoldersInMemory, newFolder, runScript, scriptOf, startGateway,
+  MODE, ON_SERVER, SMALL, TSC, keepFoldersInMemory, newFolder, runScript, scriptOf, startGateway,
   startHolder, startServer, startServerWith, withDatabase, withTarget,
 };

@@ -6,7 +6,7 @@ const { spawnSync } = require("node:child_process");
 const fs = require("node:fs");
 const path = require("node:path");
 const { test } = require("node:test");
-const { newFolder } = require("./support");
+const { TSC, newFolder } = require("./support");
 
 const LIBRARY = path.resolve(__dirname, "../lib");
 
@@ -15,9 +15,8 @@ test("tsc accepts lib/", () => {
   const copy = newFolder();
   fs.cpSync(LIBRARY, copy, { recursive: true });
   const files = fs.readdirSync(copy).filter((name) => /\.m?js$/.test(name));
-  const tsc = require.resolve("typescript/bin/tsc");
-  fs.symlinkSync(path.resolve(tsc, "../../.."), path.join(copy, "node_modules"));
-  const result = spawnSync(process.execPath, [tsc, "--noEmit", "--allowJs", "--checkJs", "--strict",
+  fs.symlinkSync(path.resolve(TSC, "../../.."), path.join(copy, "node_modules"));
+  const result = spawnSync(process.execPath, [TSC, "--noEmit", "--allowJs", "--checkJs", "--strict",
     "--noImplicitAny", "false", "--useUnknownInCatchVariables", "false", "--skipLibCheck",
     "--module", "node16", "--lib", "es2022", "--types", "node", ...files],
   { cwd: copy, encoding: "utf8" });

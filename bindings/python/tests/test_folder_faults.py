@@ -7,6 +7,7 @@ import os
 import pickle
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 import threading
@@ -372,7 +373,9 @@ def test_the_socket_keeps_the_groups_rights_where_chown_is_refused(tmp_path, sta
     server = start_server("--dir", tmp_path / "db")
     assert server.stop() == 0
     server.start(env={**os.environ, "LD_PRELOAD": str(tmp_path / "filter.so")})
-    wait_until((tmp_path / "db/.server").exists)
+    # The file exists from bind() on, but gets its permissions just before listen().
+    with socket.socket(socket.AF_UNIX) as probe:
+        wait_until(lambda: probe.connect_ex(str(tmp_path / "db/.server")) == 0)
     assert (tmp_path / "db/.server").stat().st_mode & 0o777 == 0o660
 
 

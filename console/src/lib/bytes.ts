@@ -76,7 +76,7 @@ export function pieces(bytes: Bytes, keepsLines = false): Piece[] {
     if (last?.isEscape === isEscape) last.text += text;
     else result.push({ text, isEscape });
   };
-  for (let start = 0; start < bytes.length; ) {
+  for (let start = 0; start < bytes.length;) {
     const length = sequenceLength(bytes, start);
     const part = bytes.subarray(start, start + (length || 1));
     const character = length > 1 ? decoder.decode(part) : String.fromCharCode(part[0]);

@@ -78,7 +78,7 @@ function optionsFor({ lines, format, isBinary }: Props, box: HTMLElement): uPlot
 export function Chart(props: Props) {
   const { title, about, lines, format, samples } = props;
   const box = useRef<HTMLDivElement>(null);
-  const plot = useRef<uPlot>();
+  const plot = useRef<uPlot>(undefined);
   const [pointed, setPointed] = useState<number | null>();
   const colours = theme.use();
 

@@ -55,14 +55,12 @@ export async function readPending(place: Place, group: Bytes, start: string, own
   const command = ["XPENDING", place.key, group, start, "+", PAGE_ENTRIES + 1];
   const entries = asArray(await run(owner ? [...command, owner] : command, place.database))
     .map(asArray)
-    .map(
-      ([id, consumer, idle, deliveries]): PendingEntry => ({
-        id: asText(id),
-        consumer: asBytes(consumer),
-        idleMs: asNumber(idle),
-        readAtMs: performance.now(),
-        deliveries: asNumber(deliveries),
-      }),
-    );
+    .map(([id, consumer, idle, deliveries]): PendingEntry => ({
+      id: asText(id),
+      consumer: asBytes(consumer),
+      idleMs: asNumber(idle),
+      readAtMs: performance.now(),
+      deliveries: asNumber(deliveries),
+    }));
   return { entries: entries.slice(0, PAGE_ENTRIES), next: entries.at(PAGE_ENTRIES)?.id };
 }

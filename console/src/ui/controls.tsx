@@ -1,4 +1,4 @@
-import type { ComponentChildren, JSX } from "preact";
+import type { ComponentChildren, InputHTMLAttributes, PartialInputHTMLAttributes } from "preact";
 import { useId } from "preact/hooks";
 import { Icon, type IconName } from "./icon";
 
@@ -44,7 +44,11 @@ export const Form = (props: {
   </form>
 );
 
-type FieldProps = Omit<JSX.IntrinsicElements["input"], "onChange" | "class"> & {
+type FieldProps = Omit<
+  PartialInputHTMLAttributes<HTMLInputElement>,
+  "onChange" | "class" | "role"
+> & {
+  type?: "text" | "number" | "password" | "search";
   label: string;
   hint?: string;
   hidesLabel?: boolean;
@@ -67,7 +71,7 @@ export function Field({ label, hint, hidesLabel, onChange, class: extra, ...inpu
         spellcheck={false}
         aria-describedby={hint && `${id}-hint`}
         onInput={(event) => onChange(event.currentTarget.value)}
-        {...input}
+        {...(input as InputHTMLAttributes)}
       />
       {hint && <small id={`${id}-hint`}>{hint}</small>}
     </div>

@@ -180,7 +180,7 @@ int push_sorted_keys(lua_State* lua, int table) {
     lua_rawseti(lua, unsorted, ++count);
   }
   const std::span<TableKey> keys = push_scratch<TableKey>(lua, static_cast<std::size_t>(count));
-  for (int position = 0; TableKey & key : keys) {
+  for (int position = 0; TableKey& key : keys) {
     lua_rawgeti(lua, unsorted, ++position);
     key = describe_table_key(lua, position);
     lua_pop(lua, 1);

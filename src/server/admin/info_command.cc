@@ -409,8 +409,9 @@ class Report {
 Status reply_statistics(const ServerState& state, const Call& call) {
   const std::size_t begin = call.reply.position();
   std::size_t count = 0;
-  for (const auto& shard :
-       state.router == nullptr ? std::vector{state.shard} : state.controls.shards()) {
+  std::vector shards{state.shard};
+  if (state.router != nullptr) shards = state.controls.shards();
+  for (const auto& shard : shards) {
     const Shard::Lease lease = shard->try_lease();
     if (!lease) continue;
     call.reply.bulk(shard->database().statistics().to_json());

@@ -7,7 +7,7 @@ export const address = { host: "127.0.0.1", port: Number(process.argv[2]) };
 export const protocol = Number(process.argv[3] ?? 3);
 assert.ok(address.port > 0, "the first argument must be the server's port");
 
-// Node.js 18 gets older clients: see node18/package.json.
+// The long suite also runs the earlier releases in node18/package.json.
 export const majorVersionOf = (name) =>
   parseInt(createRequire(import.meta.url)(`${name}/package.json`).version);
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { createClient, defineScript, WatchError } from "redis";
-import { address, crash, majorVersionOf, protocol, runSteps, waitUntil } from "./support.js";
+import { address, crash, protocol, runSteps, waitUntil } from "./support.js";
 
 const bump = defineScript({
   NUMBER_OF_KEYS: 1,
@@ -65,8 +65,7 @@ async function messages() {
   await waitUntil(() => received.length === 3);
   assert.deepEqual(received, ["news a", "news a", "shard b"]);
   if (protocol === 3) assert.equal(await other.get("n"), "2");
-  // Without a channel, version 5 waits until the patterns are gone too, also with Redis.
-  await other.unsubscribe(majorVersionOf("redis") < 6 ? "news" : undefined);
+  await other.unsubscribe();
   assert.equal(await redis.publish("news", "c"), 1);
 }
 

@@ -1,0 +1,2 @@
+// esbuild bundles the imported style sheets.
+declare module "*.css";
