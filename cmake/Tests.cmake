@@ -31,8 +31,9 @@ function(ashlar_pytest name)
   find_program(ASHLAR_SYSTEM_PYTHON python3 HINTS /usr/bin)
   add_test(NAME ${name} COMMAND ${ASHLAR_SYSTEM_PYTHON} -m pytest -q -p no:cacheprovider --tb=short
     --color=no -rfEs ${ARGN})
+  # CMake 4.4 drops a newline at the start of a property, so the pattern does not begin with one.
   set_tests_properties(${name} PROPERTIES SKIP_REGULAR_EXPRESSION
-    "\n[0-9]+ skipped(, [0-9]+ (deselected|warnings?))* in [^\n]*\n*$")
+    "(^|\n)[0-9]+ skipped(, [0-9]+ (deselected|warnings?))* in [^\n]*\n*$")
 endfunction()
 
 # ashlar_test(NAME [IN PROGRAM]): the CTest entry NAME, which runs the tests of NAME_test.cc.
