@@ -9,7 +9,6 @@ set(CPACK_STRIP_FILES ON)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SOURCE ashlar)
-set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 find_program(ASHLAR_SHLIBDEPS dpkg-shlibdeps)  # package dpkg-dev
 if(ASHLAR_SHLIBDEPS)
   set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
@@ -53,10 +52,13 @@ set(library_package libashlar${soversion})
 
 ashlar_package(library ${library_package} libs "shared library"
   "This package contains the shared library.")
-file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/debian/shlibs
-  CONTENT "libashlar ${soversion} ${library_package} (>= ${PROJECT_VERSION})\n")
+# CPack 4.4's strict permissions would make triggers executable, so both files get their mode here.
+configure_file(${debian}/triggers debian/triggers COPYONLY NO_SOURCE_PERMISSIONS)
+file(GENERATE OUTPUT debian/shlibs
+  CONTENT "libashlar ${soversion} ${library_package} (>= ${PROJECT_VERSION})\n"
+  NO_SOURCE_PERMISSIONS)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA
-  ${PROJECT_BINARY_DIR}/debian/shlibs ${debian}/triggers)
+  ${PROJECT_BINARY_DIR}/debian/shlibs ${PROJECT_BINARY_DIR}/debian/triggers)
 
 ashlar_package(development libashlar-dev libdevel "development files"
   "This package contains the C and C++ headers, the static library, and the files
@@ -87,6 +89,7 @@ endif()
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS adduser)
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS "ashlar, ca-certificates")
 set(CPACK_DEBIAN_SERVER_PACKAGE_SUGGESTS redis-tools)
+set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
   ${debian}/conffiles ${debian}/postinst ${debian}/prerm ${debian}/postrm)
 
