@@ -1,10 +1,15 @@
 # Warnings, sanitizers, compiler cache and linker, the same for every target of the project.
 find_program(ASHLAR_CCACHE ccache)
 if(ASHLAR_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
+  # ccache does not recognise g++ behind a script, and would then share no precompiled header.
+  set(ccache_compiler auto)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    set(ccache_compiler gcc)
+  endif()
   # Precompiled headers need the sloppiness (ccache's manual says why). With the other settings,
   # ./test reuses what ./quickstart or another clone has compiled.
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros
-    CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
+    CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_COMPILERTYPE=${ccache_compiler}
     sh ${CMAKE_CURRENT_LIST_DIR}/cached_compile ${ASHLAR_CCACHE})
 endif()
 
