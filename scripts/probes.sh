@@ -8,7 +8,7 @@ old_tools() {
   # shellcheck disable=SC2086  # CXX may have several words
   read -r clang gcc < <($1 -E -P -x c++ - <<<'__clang_major__ __GNUC__' 2>/dev/null | grep .) || true
   if [[ $clang =~ ^[0-9]+$ ]]; then
-    ((clang >= $2)) || echo "$1 is Clang $clang, which is too old; set CXX to Clang $2 or g++ $3 or later."
+    ((clang >= $2)) || echo "$1 is Clang $clang, which is too old; set CXX to Clang 22 or g++ $3 or later."
   elif [[ $gcc =~ ^[0-9]+$ ]]; then
     ((gcc >= $3)) || echo "$1 is g++ $gcc, which is too old; set CXX to g++ $3 or later."
   fi
