@@ -2,6 +2,7 @@
 """Runs five applications on a steady amount of data, checks every answer, and looks for growth.
 
 The second sixth of the run is compared with the last: in an hour, minutes 10 to 20 and 50 to 60.
+The clients do the same work in both, so their CPU time corrects the nodes' for the host's speed.
 Afterwards all data are read back and verified. ASHLAR_SERVER names the server's program.
 Exit codes: 0 passed, 1 a limit was exceeded, 2 bad arguments, 3 a wrong answer or another failure.
 """
@@ -40,6 +41,7 @@ SAMPLE_SECONDS = 5
 PIPELINE_COMMANDS = 500
 ROUNDS_PER_CONNECTION = 100
 REPLY_SECONDS = 1800  # ASH.VERIFY reads everything
+CPU = "CPU us/command"
 
 
 class WrongAnswer(Exception):
@@ -68,6 +70,7 @@ class Driver:
         self.connected_port = None
         self.rounds = 0
         self.commands = 0
+        self.cpu_seconds = 0.0
         self.round_seconds = []
 
     def connect(self):
@@ -90,8 +93,9 @@ class Driver:
                     due = start + self.rounds / self.workload.rounds_per_second
                     if is_over.wait(due - time.monotonic()):
                         return
-                    begun = time.monotonic()
+                    begun, cpu_before = time.monotonic(), time.thread_time()
                     self.commands += check(client, self.workload.round(self.rounds))
+                    self.cpu_seconds += time.thread_time() - cpu_before
                     self.round_seconds.append(time.monotonic() - begun)
                     self.rounds += 1
                     if self.port != self.connected_port:
@@ -118,6 +122,7 @@ class Sample(NamedTuple):
     commands: int
     live_bytes: int
     written_bytes: int
+    client_cpu_seconds: float
     nodes: list[Usage]
 
 
@@ -143,17 +148,25 @@ def usage_of(node):
                  sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK"))
 
 
+def microseconds_per_command(window, seconds):
+    return 1e6 * seconds / max(1, window[-1].commands - window[0].commands)
+
+
+def client_cpu(window):
+    return microseconds_per_command(
+        window, window[-1].client_cpu_seconds - window[0].client_cpu_seconds)
+
+
 def figures(window, node):
     """The means of one node over consecutive samples."""
     usages = [sample.nodes[node] for sample in window]
-    commands = max(1, window[-1].commands - window[0].commands)
     # The counter of a replaced node starts again.
     cpu_seconds = sum(max(0, after.cpu_seconds - before.cpu_seconds)
                       for before, after in itertools.pairwise(usages))
     return {"memory MiB": mean(usage.memory_bytes for usage in usages) / MIB,
             "disk MiB": mean(usage.disk_bytes for usage in usages) / MIB,
             "descriptors": mean(usage.descriptors for usage in usages),
-            "CPU us/command": 1e6 * cpu_seconds / commands}
+            CPU: microseconds_per_command(window, cpu_seconds)}
 
 
 def progress_line(window):
@@ -163,7 +176,12 @@ def progress_line(window):
     return "  ".join([
         f"{last.seconds:5.0f} s", f"commands/s {rate:.0f}", f"live MiB {last.live_bytes / MIB:.0f}",
         f"written MiB {last.written_bytes / MIB:.0f}",
-        *(f"{name} " + "/".join(f"{node[name]:.0f}" for node in nodes) for name in nodes[0])])
+        *(f"{name} " + "/".join(f"{node[name]:.0f}" for node in nodes) for name in nodes[0]),
+        f"of the clients {client_cpu(window):.1f}"])
+
+
+def ratio(after, before):
+    return after / max(before, 1e-9)
 
 
 def criteria(samples, rounds_per_second, live_bytes):
@@ -176,12 +194,18 @@ def criteria(samples, rounds_per_second, live_bytes):
         yield (max(abs(rate / rounds_per_second - 1), abs(live / live_bytes - 1)) <= TOLERANCE,
                f"{name} window: {rate:.2f} rounds/s of {rounds_per_second:g}, "
                f"{live / MIB:.0f} MiB live of {live_bytes / MIB:.0f}")
+    # On a shared host, the CPU time of the same work changes by as much as the limit.
+    slowdown = ratio(client_cpu(late), client_cpu(early))
     for node in range(len(samples[0].nodes)):
         before = figures(early, node)
         for name, after in figures(late, node).items():
-            yield (after <= MAXIMUM_GROWTH * before[name],
-                   f"node {node + 1} {name}: {before[name]:.1f}, then {after:.1f} "
-                   f"({after / max(before[name], 1e-9):.2f} times; limit {MAXIMUM_GROWTH})")
+            growth = ratio(after, before[name])
+            text = f"{before[name]:.1f}, then {after:.1f} ({growth:.2f} times"
+            if name == CPU:
+                growth = ratio(growth, slowdown)
+                text += f", the clients' {slowdown:.2f} times, so {growth:.2f} at equal speed"
+            yield (growth <= MAXIMUM_GROWTH,
+                   f"node {node + 1} {name}: {text}; limit {MAXIMUM_GROWTH})")
         peak = max(sample.nodes[node].disk_bytes / sample.live_bytes for sample in late)
         yield (peak < MAXIMUM_DISK_PER_LIVE_BYTE,
                f"node {node + 1} peak disk use in the late window: {peak:.2f} times the live data "
@@ -195,6 +219,7 @@ def measure(nodes, drivers, seconds, maintenance, other_runs):
                       sum(driver.commands for driver in drivers),
                       sum(driver.workload.live_bytes for driver in drivers),
                       sum(driver.workload.written_bytes for driver in drivers) - loaded_bytes,
+                      sum(driver.cpu_seconds for driver in drivers),
                       [usage_of(node) for node in nodes])
 
     loaded_bytes = sum(driver.workload.written_bytes for driver in drivers)
