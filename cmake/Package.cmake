@@ -53,7 +53,7 @@ set(library_package libashlar${soversion})
 ashlar_package(library ${library_package} libs "shared library"
   "This package contains the shared library.")
 # CPack 4.4's strict permissions would make triggers executable, so both files get their mode here.
-configure_file(${debian}/triggers debian/triggers COPYONLY NO_SOURCE_PERMISSIONS)
+file(GENERATE OUTPUT debian/triggers CONTENT "activate-noawait ldconfig\n" NO_SOURCE_PERMISSIONS)
 file(GENERATE OUTPUT debian/shlibs
   CONTENT "libashlar ${soversion} ${library_package} (>= ${PROJECT_VERSION})\n"
   NO_SOURCE_PERMISSIONS)

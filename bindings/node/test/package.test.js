@@ -66,6 +66,12 @@ test("from a tarball", async (t) => {
       require("node:assert").strictEqual(AshlarLevel, require("ashlar").AshlarLevel))`);
   });
 
+  await t.test("it has the files that CMake reads", () => {
+    const unwanted = ["TESTS", "TOOLS", "EXAMPLES", "INSTALL"];
+    run(project, {}, "cmake", "-S", installed, "-B", newFolder(),
+      ...unwanted.map((part) => `-DASHLAR_${part}=OFF`));
+  });
+
   await t.test("the types compile", () => {
     const files = ["usage.mts", "usage.cts"];
     for (const file of files) fs.copyFileSync(`${__dirname}/usage.mts`, path.join(project, file));

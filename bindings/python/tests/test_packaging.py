@@ -132,14 +132,23 @@ def test_other_pages_link_to_the_install_lines(page):
     assert "INSTALL.md#python-and-node-packages" in text and "apt-get install" not in text
 
 
+def unpacked_sdist(folder):
+    assert call_backend("build_sdist", folder).returncode == 0
+    [sdist] = folder.glob("*.tar.gz")
+    with tarfile.open(sdist) as archive:
+        archive.extractall(folder)
+    return folder / f"ashlar-{ashlar.__version__}"
+
+
+def test_the_sdist_has_the_files_that_cmake_reads(tmp_path):
+    unwanted = (f"-DASHLAR_{part}=OFF" for part in ("TESTS", "TOOLS", "EXAMPLES", "INSTALL"))
+    run("cmake", "-S", unpacked_sdist(tmp_path), "-B", tmp_path / "build", *unwanted)
+
+
 @pytest.mark.long
 def test_installing_the_sdists_files_from_a_git_url(tmp_path):
     """One compilation checks both: the repository holds exactly the files of the sdist."""
-    assert call_backend("build_sdist", tmp_path).returncode == 0
-    [sdist] = tmp_path.glob("*.tar.gz")
-    with tarfile.open(sdist) as archive:
-        archive.extractall(tmp_path)
-    source = tmp_path / f"ashlar-{ashlar.__version__}"
+    source = unpacked_sdist(tmp_path)
     git = ("git", "-C", source, "-c", "user.name=Test", "-c", "user.email=test@example.com")
     for arguments in ["init"], ["add", "."], ["commit", "-m", "Import"]:
         run(*git, *arguments)
