@@ -2,7 +2,7 @@
 """Runs five applications on a steady amount of data, checks every answer, and looks for growth.
 
 The second sixth of the run is compared with the last: in an hour, minutes 10 to 20 and 50 to 60.
-The clients do the same work in both, so their CPU time corrects the nodes' for the host's speed.
+The clients do the same work in both, so their CPU time shows whether the host's speed changed.
 Afterwards all data are read back and verified. ASHLAR_SERVER names the server's program.
 Exit codes: 0 passed, 1 a limit was exceeded, 2 bad arguments, 3 a wrong answer or another failure.
 """
@@ -41,7 +41,6 @@ SAMPLE_SECONDS = 5
 PIPELINE_COMMANDS = 500
 ROUNDS_PER_CONNECTION = 100
 REPLY_SECONDS = 1800  # ASH.VERIFY reads everything
-CPU = "CPU us/command"
 
 
 class WrongAnswer(Exception):
@@ -166,7 +165,7 @@ def figures(window, node):
     return {"memory MiB": mean(usage.memory_bytes for usage in usages) / MIB,
             "disk MiB": mean(usage.disk_bytes for usage in usages) / MIB,
             "descriptors": mean(usage.descriptors for usage in usages),
-            CPU: microseconds_per_command(window, cpu_seconds)}
+            "CPU us/command": microseconds_per_command(window, cpu_seconds)}
 
 
 def progress_line(window):
@@ -180,10 +179,6 @@ def progress_line(window):
         f"of the clients {client_cpu(window):.1f}"])
 
 
-def ratio(after, before):
-    return after / max(before, 1e-9)
-
-
 def criteria(samples, rounds_per_second, live_bytes):
     """Yields (is met, description). The samples are evenly spaced, from the start to the end."""
     sixth = (len(samples) - 1) // 6
@@ -194,18 +189,12 @@ def criteria(samples, rounds_per_second, live_bytes):
         yield (max(abs(rate / rounds_per_second - 1), abs(live / live_bytes - 1)) <= TOLERANCE,
                f"{name} window: {rate:.2f} rounds/s of {rounds_per_second:g}, "
                f"{live / MIB:.0f} MiB live of {live_bytes / MIB:.0f}")
-    # On a shared host, the CPU time of the same work changes by as much as the limit.
-    slowdown = ratio(client_cpu(late), client_cpu(early))
     for node in range(len(samples[0].nodes)):
         before = figures(early, node)
         for name, after in figures(late, node).items():
-            growth = ratio(after, before[name])
-            text = f"{before[name]:.1f}, then {after:.1f} ({growth:.2f} times"
-            if name == CPU:
-                growth = ratio(growth, slowdown)
-                text += f", the clients' {slowdown:.2f} times, so {growth:.2f} at equal speed"
-            yield (growth <= MAXIMUM_GROWTH,
-                   f"node {node + 1} {name}: {text}; limit {MAXIMUM_GROWTH})")
+            yield (after <= MAXIMUM_GROWTH * before[name],
+                   f"node {node + 1} {name}: {before[name]:.1f}, then {after:.1f} "
+                   f"({after / max(before[name], 1e-9):.2f} times; limit {MAXIMUM_GROWTH})")
         peak = max(sample.nodes[node].disk_bytes / sample.live_bytes for sample in late)
         yield (peak < MAXIMUM_DISK_PER_LIVE_BYTE,
                f"node {node + 1} peak disk use in the late window: {peak:.2f} times the live data "

@@ -75,21 +75,18 @@ def test_a_key_that_outlives_its_deadline_is_a_wrong_answer():
     assert is_right(None) and not is_right(value)
 
 
-def missed(memory=1, disk=1, descriptors=1, cpu=1, rate=1, live=1, disk_bytes=2000, host=1):
-    """The criteria that a run misses if its second node changes by these factors after half.
-    `host` changes the CPU time of all processes."""
+def missed(memory=1, disk=1, descriptors=1, cpu=1, rate=1, live=1, disk_bytes=2000):
+    """The criteria that a run misses if its second node changes by these factors after half."""
     samples = [soak.Sample(0, 0, 0, 1000, 0, 0, [soak.Usage(500, 2000, 40, 0)] * 2)]
     for minute in range(1, 61):
         def changed(factor):
             return factor if minute > 30 else 1
         last = samples[-1]
         usage = soak.Usage(500 * changed(memory), disk_bytes * changed(disk),
-                           40 * changed(descriptors),
-                           last.nodes[1].cpu_seconds + changed(cpu * host))
-        steady_seconds = last.client_cpu_seconds + changed(host)
+                           40 * changed(descriptors), last.nodes[1].cpu_seconds + changed(cpu))
         samples.append(soak.Sample(60 * minute, last.rounds + 60 * changed(rate), 100 * minute,
-                                   1000 * changed(live), 0, steady_seconds,
-                                   [soak.Usage(500, 2000, 40, steady_seconds), usage]))
+                                   1000 * changed(live), 0, minute,
+                                   [soak.Usage(500, 2000, 40, minute), usage]))
     return [text.split(":")[0] for is_met, text in soak.criteria(samples, 1, 1000) if not is_met]
 
 
@@ -101,10 +98,3 @@ def test_each_limit_decides_the_verdict():
     assert missed(cpu=1.26) == ["node 2 CPU us/command"]
     assert missed(disk_bytes=3000) == ["node 2 peak disk use in the late window"]
     assert missed(rate=0.9) == missed(live=0.9) == ["late window"]
-
-
-@pytest.mark.parametrize("host", [0.7, 1.4])
-def test_a_change_of_the_hosts_speed_neither_causes_nor_hides_growth(host):
-    assert missed(host=host, cpu=1.24, memory=1.24) == []
-    assert missed(host=host, cpu=1.26) == ["node 2 CPU us/command"]
-    assert missed(host=host, memory=1.26) == ["node 2 memory MiB"]

@@ -72,10 +72,10 @@ def test_the_wheel_runs_the_readmes_example(wheel, tmp_path):
 def test_only_a_wheel_that_carries_its_libraries_claims_manylinux(wheel, tmp_path):
     portable = build_wheel(tmp_path, "--config-settings", "portable=true")
     assert "-cp311-abi3-linux_" in wheel.name and "-cp311-abi3-manylinux_2_" in portable.name
-    # A compiler that is newer than the system's gives a tag that pip rightly refuses here.
-    tag = re.search(r"manylinux_2_(\d+)", portable.name)
-    if int(tag[1]) > int(os.confstr("CS_GNU_LIBC_VERSION").split(".")[1]):
-        portable = portable.rename(portable.with_name(portable.name.replace(tag[0], "linux")))
+    # A compiler with its own, newer libstdc++ gives a tag that pip rightly refuses here.
+    if not re.search(r"libstdc\+\+\S* => (/usr)?/lib/", run("ldd", ashlar._native.__file__)):
+        renamed = re.sub(r"manylinux_2_\d+", "linux", portable.name)
+        portable = portable.rename(portable.with_name(renamed))
     check_example(install(portable, tmp_path), tmp_path)
     [extension] = tmp_path.glob("venv/lib/*/site-packages/ashlar/_native.abi3.so")
     from_system = {name for name, file in re.findall(r"(\S+)\.so\S* => (.*)", run("ldd", extension))
