@@ -5,10 +5,9 @@
 #include <string>
 #include <string_view>
 
-namespace ashlar {
+#include "base/json_quoting.h"
 
-// `text`, valid UTF-8, as a JSON string with its quotes.
-std::string json_quoted(std::string_view text);
+namespace ashlar {
 
 class JsonObject {
  public:

@@ -12,7 +12,7 @@ TEST(JsonObject, MembersKeepTheirOrderAndStringsAreEscaped) {
   json.add("yes", true);
   json.raw("list", "[1,2]");
   EXPECT_EQ(json.finish(),
-            "{\"b\":18446744073709551615,\"a\":\"say \\\"hi\\\"\\u000a\\\\\",\"yes\":true,"
+            "{\"b\":18446744073709551615,\"a\":\"say \\\"hi\\\"\\n\\\\\",\"yes\":true,"
             "\"list\":[1,2]}");
 }
 

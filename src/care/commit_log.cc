@@ -4,11 +4,11 @@
 #include <array>
 #include <cinttypes>
 #include <cstdio>
-#include <ctime>
 #include <map>
 #include <tuple>
 
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "care/backup_index.h"
 #include "version/history_watch.h"
 
@@ -39,19 +39,6 @@ Result<std::map<uint64_t, CommitSurvey>> survey_all(Env& env, const std::string&
 }
 
 }  // namespace
-
-std::string date_of(uint64_t us) {
-  const auto seconds = static_cast<std::time_t>(us / 1'000'000);
-  std::tm parts{};
-  if (gmtime_r(&seconds, &parts) == nullptr) return "?";
-  std::array<char, 40> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%SZ", &parts)};
-}
-
-std::string exact_date_of(uint64_t us) {
-  std::string text = date_of(us);
-  return text.insert(text.size() - 1, "." + std::to_string(1'000'000 + us % 1'000'000).substr(1));
-}
 
 std::string database_name(uint64_t database_id) {
   std::array<char, 17> digits{};
@@ -168,7 +155,7 @@ Result<CommitSurvey> CommitLog::survey(std::span<const BaseBackup> bases) const 
     if (number <= previous.number + 1) return;
     note_gap(path_ + ": files " + std::to_string(previous.number + 1) + " to " +
                  std::to_string(number - 1) + " are missing, with commits before " +
-                 date_of(until_us),
+                 utc_text(until_us),
              after, until_us);
   };
   const bool had_files = was_followed();

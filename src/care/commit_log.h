@@ -18,10 +18,6 @@ namespace ashlar {
 inline constexpr char kScheduleFileName[] = "SCHEDULE";
 inline constexpr char kCommitsFolderName[] = "commits";
 
-// "2030-01-31T12:00:00Z".
-std::string date_of(uint64_t us);
-// "2030-01-31T12:00:00.000000Z".
-std::string exact_date_of(uint64_t us);
 // The id in 16 hexadecimal digits.
 std::string database_name(uint64_t database_id);
 

@@ -7,6 +7,7 @@
 
 #include "base/operation.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "care/backup.h"
 
 namespace ashlar {
@@ -90,7 +91,7 @@ Result<uint64_t> choose_database(Env& env, const std::string& folder, uint64_t t
   }
   const auto described = [&](uint64_t id) {
     const uint64_t time_us = databases[id].time_us;
-    return database_name(id) + (time_us == 0 ? " (empty)" : " (" + date_of(time_us) + ")");
+    return database_name(id) + (time_us == 0 ? " (empty)" : " (" + utc_text(time_us) + ")");
   };
   std::string others;
   for (const uint64_t id : std::views::keys(databases)) {
@@ -124,7 +125,7 @@ Status choose_chain(Env& env, const std::string& folder, const RestoreOptions& o
       !best->gap.empty() || (survey.newest && survey.newest->until_us > best->until_us);
   if (options.to_us ? best->until_us < to_us : has_gap) {
     choice->short_chain_warning =
-        "the backup ends at " + date_of(best->until_us) +
+        "the backup ends at " + utc_text(best->until_us) +
         (options.to_us ? ", before the time asked for" : ", before a gap") +
         "; any later commits are missing. 'ashlar backups' lists what can be restored";
   }
@@ -217,7 +218,7 @@ std::string advise_sound_backup(Env& env, const std::string& folder, const Resto
     if (survey.ok()) static_cast<void>(log.read_chain(survey->reaches.front(), {}, note).ok());
     return "backup " + backup_name(base.number) + " is intact: restore it with --backup " +
            std::to_string(base.number) +
-           (until_us > base.taken_us ? " --to " + exact_date_of(until_us) : "");
+           (until_us > base.taken_us ? " --to " + utc_text(until_us, 6) : "");
   }
   return {};
 }

@@ -7,6 +7,7 @@
 #include <fstream>
 #include <system_error>
 
+#include "base/ascii.h"
 #include "base/decimal.h"
 #include "base/try.h"
 
@@ -23,9 +24,8 @@ Status bad_url(std::string_view reason) {
 
 // In lower case; empty unless it is one of ours.
 std::string_view scheme_of(std::string_view text) {
-  const auto lower = [](char c) { return std::tolower(static_cast<unsigned char>(c)); };
   for (const std::string_view scheme : {"redis", "rediss", "unix", "redis+unix"}) {
-    if (std::ranges::equal(text.substr(0, scheme.size()), scheme, {}, lower) &&
+    if (is_word(text.substr(0, scheme.size()), scheme) &&
         text.substr(scheme.size()).starts_with(kSchemeEnd)) {
       return scheme;
     }
@@ -105,23 +105,17 @@ std::size_t find_known_option(std::string_view text) {
   return kNowhere;
 }
 
-std::string in_lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return lower;
-}
-
 // Whether the option concerns TLS in some client, as ssl_cert_reqs, tls and caCert do.
 bool is_tls_option(std::string_view name) {
   constexpr std::string_view kParts[] = {"ssl", "tls", "cert", "secure", "verif", "unauthorized"};
-  const std::string lower = in_lower_case(name);
+  const std::string lower = to_lower(name);
   return std::ranges::any_of(kParts, [&](auto part) { return lower.find(part) != kNowhere; });
 }
 
 // Such as ssl=false, and a file name that is empty.
 bool asks_for_no_tls(std::string_view name, std::string_view value) {
   if (name != "ssl" && name != "tls") return name.starts_with("ssl_") && value.empty();
-  return value == "0" || in_lower_case(value) == "false";
+  return value == "0" || is_word(value, "false");
 }
 
 // A socket takes TLS options, since a cluster's node may redirect to ports with TLS.

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/hex.h"
 #include "document/json_reader.h"
 #include "document/json_string.h"
 #include "document/json_walker.h"
@@ -92,58 +91,6 @@ void append_unparsed(std::string_view text, KeptSpelling kept, std::string* out)
 
 Result<JsonValue> parse_json(std::string_view text) {
   return read_json(text, {});
-}
-
-void append_json_string(std::string_view value, std::string* out) {
-  out->push_back('"');
-  std::size_t plain = 0;  // where the bytes begin that are not written yet
-  for (std::size_t i = 0; i < value.size(); ++i) {
-    const char byte = value[i];
-    const auto surrogate = byte == '\xed' ? leading_surrogate(value.substr(i)) : std::nullopt;
-    if (static_cast<unsigned char>(byte) >= 0x20 && byte != '"' && byte != '\\' && !surrogate) {
-      continue;
-    }
-    out->append(value.substr(plain, i - plain));
-    if (surrogate) {
-      append_surrogate_escape(*surrogate, out);
-      i += 2;
-    } else {
-      append_escaped_byte(byte, '"', out);
-    }
-    plain = i + 1;
-  }
-  out->append(value.substr(plain));
-  out->push_back('"');
-}
-
-void append_escaped_byte(char byte, char quote, std::string* out) {
-  switch (byte) {
-    case '\b':
-      out->append("\\b");
-      return;
-    case '\t':
-      out->append("\\t");
-      return;
-    case '\n':
-      out->append("\\n");
-      return;
-    case '\f':
-      out->append("\\f");
-      return;
-    case '\r':
-      out->append("\\r");
-      return;
-    default:
-      break;
-  }
-  if (byte == quote || byte == '\\') {
-    out->push_back('\\');
-    out->push_back(byte);
-  } else if (static_cast<unsigned char>(byte) < 0x20) {
-    out->append("\\u00").append(to_hex(std::string_view(&byte, 1)));
-  } else {
-    out->push_back(byte);
-  }
 }
 
 void append_json(const JsonValue& value, std::string* out, KeptSpelling kept) {

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "ashlar/result.h"
+#include "base/json_quoting.h"
 #include "document/json_value.h"
 
 namespace ashlar {
@@ -38,11 +39,5 @@ enum class KeptSpelling : unsigned char {
 void append_json(const JsonValue& value, std::string* out,
                  KeptSpelling kept = KeptSpelling::kNumbers);
 std::string to_json(const JsonValue& value, KeptSpelling kept = KeptSpelling::kNumbers);
-
-// The string `value`, which is UTF-8, as JSON.
-void append_json_string(std::string_view value, std::string* out);
-
-// One byte of a string that stands between two `quote`s, escaped if it must be.
-void append_escaped_byte(char byte, char quote, std::string* out);
 
 }  // namespace ashlar

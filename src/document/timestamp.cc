@@ -1,8 +1,8 @@
 #include "document/timestamp.h"
 
-#include <array>
 #include <chrono>
-#include <cstdio>
+
+#include "base/utc_time.h"
 
 namespace ashlar {
 namespace {
@@ -73,16 +73,7 @@ std::optional<int64_t> read_timestamp(std::string_view text, bool drops_microsec
 
 std::optional<std::string> timestamp_text(int64_t ms) {
   if (ms < kFirstMsOfYear0 || ms >= kFirstMsOfYear10000) return std::nullopt;
-  const std::chrono::sys_time<std::chrono::milliseconds> time{std::chrono::milliseconds(ms)};
-  const auto midnight = std::chrono::floor<std::chrono::days>(time);
-  const std::chrono::year_month_day day(midnight);
-  const auto of_day = static_cast<int>((time - midnight).count());
-  std::array<char, 64> text{};
-  std::snprintf(text.data(), text.size(), "%04d-%02u-%02uT%02d:%02d:%02d.%03dZ",
-                static_cast<int>(day.year()), static_cast<unsigned>(day.month()),
-                static_cast<unsigned>(day.day()), of_day / 3'600'000, of_day / 60'000 % 60,
-                of_day / 1000 % 60, of_day % 1000);
-  return text.data();
+  return utc_text(ms * 1000, 3);
 }
 
 }  // namespace ashlar

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/hex.h"
+#include "base/json_quoting.h"
 #include "base/printable.h"
 
 namespace ashlar {
@@ -49,19 +50,6 @@ std::size_t count_characters(std::string_view text) {
   return static_cast<std::size_t>(std::count_if(text.begin(), text.end(), [](char byte) {
     return (static_cast<unsigned char>(byte) & 0xc0) != 0x80;
   }));
-}
-
-std::optional<uint32_t> leading_surrogate(std::string_view text) {
-  if (text.size() < 3 || text[0] != '\xed') return std::nullopt;
-  const uint32_t second = static_cast<unsigned char>(text[1]);
-  const uint32_t third = static_cast<unsigned char>(text[2]);
-  if ((second & 0xe0) != 0xa0 || (third & 0xc0) != 0x80) return std::nullopt;
-  return 0xd000 | (second & 0x3f) << 6 | (third & 0x3f);
-}
-
-void append_surrogate_escape(uint32_t surrogate, std::string* out) {
-  out->append("\\u");
-  for (int shift = 12; shift >= 0; shift -= 4) *out += kHexadecimalDigits[surrogate >> shift & 15];
 }
 
 std::string with_escaped_surrogates(std::string_view text) {

@@ -22,10 +22,6 @@ std::size_t count_characters(std::string_view text);
 // JSON strings may hold lone surrogates ("\ud800"). In memory each takes the three bytes that UTF-8
 // would give to a character of that number (WTF-8).
 bool is_utf8_with_surrogates(std::string_view text);
-// The surrogate that `text` starts with, if any.
-std::optional<uint32_t> leading_surrogate(std::string_view text);
-// Appends the JSON escape of a surrogate.
-void append_surrogate_escape(uint32_t surrogate, std::string* out);
 // `text` with the JSON escape in place of each surrogate.
 std::string with_escaped_surrogates(std::string_view text);
 

@@ -5,6 +5,7 @@
 #include <tao/pegtl/contrib/parse_tree.hpp>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/try.h"
 #include "document/json_text.h"
 #include "filter/caret.h"
@@ -265,10 +266,7 @@ class Reader {
     } else {
       std::string name = operand.string();
       while (!name.empty() && static_cast<unsigned char>(name.back()) <= ' ') name.pop_back();
-      for (char& letter : name) {
-        if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-      }
-      const auto type = value_type_named(name);
+      const auto type = value_type_named(to_lower(name));
       if (!type) {
         return error(operand,
                      "expected missing, null, bool, number, integer, string, array or object");

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "base/ascii.h"
 #include "document/json_text.h"
 #include "filter/path_text.h"
 #include "filter/text_spelling.h"
@@ -194,11 +195,7 @@ void append_filter(const FilterNode& filter, std::string* out) {
 }  // namespace
 
 bool is_reserved_word(std::string_view name) {
-  std::string lower(name);
-  std::transform(lower.begin(), lower.end(), lower.begin(), [](char letter) {
-    return letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
-  });
-  return std::binary_search(std::begin(kReservedWords), std::end(kReservedWords), lower);
+  return std::binary_search(std::begin(kReservedWords), std::end(kReservedWords), to_lower(name));
 }
 
 std::string write_text_filter(const FilterNode& filter) {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "net/openssl.h"
 
 namespace ashlar::net {
@@ -105,19 +106,13 @@ std::time_t seconds_of(const ASN1_TIME* time) {
   return ASN1_TIME_to_tm(time, &parts) == 1 ? ::timegm(&parts) : 0;
 }
 
-std::string date_text(std::time_t time) {
-  std::tm parts{};
-  char text[32];
-  return {text, std::strftime(text, sizeof(text), "%F %T UTC", ::gmtime_r(&time, &parts))};
-}
-
 // Empty if the certificate is valid now.
 std::string validity_problem(const Certificate& certificate) {
   const std::time_t now = std::time(nullptr);
   const std::time_t begin = seconds_of(X509_get0_notBefore(certificate.get()));
   const std::time_t end = seconds_of(X509_get0_notAfter(certificate.get()));
-  if (now > end) return "expired on " + date_text(end);
-  return now < begin ? "is not valid before " + date_text(begin) : "";
+  if (now > end) return "expired on " + utc_text(end * 1'000'000);
+  return now < begin ? "is not valid before " + utc_text(begin * 1'000'000) : "";
 }
 
 // Returns when the first certificate of the chain expires.

@@ -89,12 +89,4 @@ std::string HttpResponse::head(bool keeps_alive) const {
   return out.append(kSecurityFields).append("\r\n");
 }
 
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& letter : lower) {
-    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-  }
-  return lower;
-}
-
 }  // namespace ashlar::web

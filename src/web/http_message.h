@@ -59,7 +59,4 @@ struct HttpResponse {
   bool asks_for_retry = false;
 };
 
-// Of ASCII letters only.
-std::string lower_case(std::string_view text);
-
 }  // namespace ashlar::web

@@ -8,6 +8,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/ascii.h"
+
 namespace ashlar::web {
 namespace {
 
@@ -47,7 +49,7 @@ class HttpParser::Message final : public beast::http::basic_parser<true> {
 
   void on_field_impl(beast::http::field /*field*/, Text name, Text value, Error& error) override {
     if (is_header_done()) return;  // a trailer must not change what was checked
-    const auto [field, is_new] = request.fields.try_emplace(lower_case(view_of(name)));
+    const auto [field, is_new] = request.fields.try_emplace(to_lower(view_of(name)));
     field->second.append(is_new ? "" : ", ").append(view_of(value));
     if (request.fields.size() > kMostFields) error = beast::http::error::header_limit;
   }
@@ -152,7 +154,7 @@ HttpParser::Event HttpParser::check_head() {
   HttpRequest& request = message_->request;
   request.keeps_alive = message_->keep_alive();
   if (const auto coding = request.field("transfer-encoding");
-      coding && lower_case(*coding) != "chunked") {
+      coding && to_lower(*coding) != "chunked") {
     return refuse(HttpStatus::kNotImplemented, "the only Transfer-Encoding supported is chunked");
   }
   const std::optional<std::string_view> host = request.field("host");
@@ -161,7 +163,7 @@ HttpParser::Event HttpParser::check_head() {
   if (!request.path.starts_with('/'))
     return refuse(HttpStatus::kBadRequest, "the request's target must be a path");
   if (!message_->is_http_11) request.fields.erase("expect");
-  if (lower_case(request.field("expect").value_or("100-continue")) != "100-continue")
+  if (to_lower(request.field("expect").value_or("100-continue")) != "100-continue")
     return refuse(HttpStatus::kExpectationFailed, "the only Expect supported is 100-continue");
   return Event::kHead;
 }

@@ -6,6 +6,7 @@
 #include <array>
 #include <climits>
 
+#include "base/ascii.h"
 #include "base/printable.h"
 
 namespace ashlar::web {
@@ -18,7 +19,7 @@ std::string name_of_host(std::string_view host) {
   const std::size_t last = host.find_last_not_of("0123456789");
   if (last != std::string_view::npos && host[last] == ':') host = host.substr(0, last);
   if (host.ends_with('.')) host.remove_suffix(1);
-  return lower_case(host);
+  return to_lower(host);
 }
 
 bool is_ip_address(const std::string& name) {
@@ -66,7 +67,7 @@ bool OriginGuard::accepts_origin(const std::string& origin, const std::string& h
 
 std::optional<HttpResponse> OriginGuard::check(const HttpRequest& request,
                                                bool may_be_linked) const {
-  const std::string host = lower_case(request.field("host").value_or(""));
+  const std::string host = to_lower(request.field("host").value_or(""));
   if (!is_own_host(host)) {
     return forbidden("the Host " + echoed(name_of_host(host)) +
                      " is not one of this server's names; use its IP address, or add the name to "
@@ -76,7 +77,7 @@ std::optional<HttpResponse> OriginGuard::check(const HttpRequest& request,
       "; open the console at this port's own address, or use a client that is not a browser";
   const std::optional<std::string_view> origin = request.field("origin");
   const std::string_view site = request.field("sec-fetch-site").value_or("none");
-  if (origin && !accepts_origin(lower_case(*origin), host, site))
+  if (origin && !accepts_origin(to_lower(*origin), host, site))
     return forbidden(
         "requests from the Origin " + echoed(*origin) + " are refused" + way_out +
         "; a reverse proxy must pass on Host with its port, and be named in --admin-hosts");

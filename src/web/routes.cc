@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/ascii.h"
 #include "base/json_object.h"
 #include "document/json_text.h"
 #include "document/utf8.h"
@@ -57,7 +58,7 @@ Admission refused_path() {
 }
 
 bool is_json(const HttpRequest& head) {
-  const std::string type = lower_case(head.field("content-type").value_or(""));
+  const std::string type = to_lower(head.field("content-type").value_or(""));
   return type.substr(0, type.find_first_of("; \t")) == "application/json";
 }
 

@@ -1,5 +1,7 @@
 #include "web/session_field.h"
 
+#include "base/ascii.h"
+
 namespace ashlar::web {
 namespace {
 
@@ -12,7 +14,7 @@ std::optional<std::string_view> session_token(const HttpRequest& request) {
     return token == "none" ? std::nullopt : token;
   constexpr std::string_view kScheme = "bearer";
   const std::string_view field = request.field("authorization").value_or("");
-  if (lower_case(field.substr(0, field.find(' '))) != kScheme) return std::nullopt;
+  if (to_lower(field.substr(0, field.find(' '))) != kScheme) return std::nullopt;
   return field.size() > kScheme.size() ? field.substr(kScheme.size() + 1) : std::string_view();
 }
 

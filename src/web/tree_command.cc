@@ -15,7 +15,7 @@ using redis::Call;
 using redis::ReplyValue;
 
 Result<KeyTreePlace> parse_place(redis::Arguments arguments) {
-  const bool has_separator = arguments.size() == 4 && redis::is_word(arguments[2], "separator");
+  const bool has_separator = arguments.size() == 4 && is_word(arguments[2], "separator");
   if (arguments.size() > 2 && !has_separator) return redis::syntax_error();
   if (has_separator && arguments[3].size() != 1)
     return redis::command_error("ERR the separator must be one byte");

@@ -19,8 +19,7 @@ constexpr client::RetryPolicy kLinkRetries{.timeout = std::chrono::seconds(3),
                                            .waits_for_leader = false};
 
 bool is_one_of(std::string_view name, std::initializer_list<std::string_view> words) {
-  return std::ranges::any_of(words,
-                             [&](std::string_view word) { return redis::is_word(name, word); });
+  return std::ranges::any_of(words, [&](std::string_view word) { return is_word(name, word); });
 }
 
 const redis::Command* resolve(const redis::CommandTable& table, const CommandLine& command) {
@@ -39,8 +38,8 @@ std::size_t count_reads(const redis::CommandTable& table, std::span<const Comman
 
 // The leading commands that form a transaction; 0 if none begins here.
 std::size_t count_transaction(std::span<const CommandLine> commands) {
-  const bool is_multi = redis::is_word(commands[0][0], "multi");
-  if (!is_multi && !redis::is_word(commands[0][0], "ash.begin")) return 0;
+  const bool is_multi = is_word(commands[0][0], "multi");
+  if (!is_multi && !is_word(commands[0][0], "ash.begin")) return 0;
   const auto is_end = [&](const CommandLine& line) {
     return line.size() == 1 && (is_multi ? is_one_of(line[0], {"exec", "discard"})
                                          : is_one_of(line[0], {"ash.commit", "ash.rollback"}));
@@ -130,7 +129,7 @@ class UserLink::Pipeline : public client::Exchange {
   Result<client::Reply> receive(NodeNumber node, const Attempt& attempt) override {
     ASHLAR_TRY_ASSIGN(client::Reply reply, link_.receive(node));
     const bool watches =
-        redis::is_word(commands_[attempt.request][0], "watch") && !client::is_error(reply);
+        is_word(commands_[attempt.request][0], "watch") && !client::is_error(reply);
     if (watches && !link_.watching_node_) link_.watching_node_ = node;
     return reply;
   }
@@ -282,7 +281,7 @@ Status UserLink::run_in_cluster(Commands commands, Replies replies) {
 Status UserLink::run_in_any_order(Commands commands, Replies replies) {
   const bool joins_watch = is_one_of(commands[0][0], {"watch", "unwatch"});
   Pipeline pipeline(*this, commands, joins_watch ? watching_node_.value_or(kThisNode) : kThisNode);
-  if (redis::is_word(commands[0][0], "unwatch")) watching_node_.reset();
+  if (is_word(commands[0][0], "unwatch")) watching_node_.reset();
   ASHLAR_TRY_ASSIGN(auto outcomes, client::dispatch(pipeline, commands.size(), kLinkRetries));
   for (std::size_t at = 0; at < commands.size(); ++at) {
     Result<client::Reply>& outcome = outcomes[at];

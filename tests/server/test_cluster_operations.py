@@ -263,7 +263,7 @@ def test_one_survivor_recovers_the_cluster_and_old_nodes_stay_out(make_cluster):
     survivor.kill()
     lost[1].kill()
     identity = (survivor.dir / "NODE").read_bytes()
-    assert recover(survivor, "--dry-run").count("UTC may be lost") == 2
+    assert recover(survivor, "--dry-run").count("Z may be lost") == 2
     assert (survivor.dir / "NODE").read_bytes() == identity
     assert "only member of a new cluster" in recover(survivor)
     survivor.start()

@@ -7,6 +7,7 @@
 
 #include "base/json_object.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "care/backup_index.h"
 #include "care/commit_log.h"
 #include "tools/io/units.h"
@@ -16,7 +17,7 @@ namespace ashlar::tools {
 std::string json_of(const BackupInfo& backup, bool fresh) {
   JsonObject json;
   json.add("number", backup.number);
-  json.add("taken", std::string_view(date_of(backup.taken_us)));
+  json.add("taken", std::string_view(utc_text(backup.taken_us)));
   json.add("taken_us", backup.taken_us);
   json.add("last_commit", backup.last_sequence);
   json.add("database", std::string_view(database_name(backup.database_id)));
@@ -28,7 +29,7 @@ std::string json_of(const BackupInfo& backup, bool fresh) {
 
 std::string line_of(const BackupInfo& backup) {
   return fmt::format("{:06}  {}  {:>10}  {} files, up to commit {}", backup.number,
-                     date_of(backup.taken_us), human_bytes(backup.bytes), backup.files,
+                     utc_text(backup.taken_us), human_bytes(backup.bytes), backup.files,
                      human_count(backup.last_sequence));
 }
 
@@ -42,8 +43,8 @@ Status print_periods(Env& env, const std::string& folder, const Output& out) {
   for (const RestorablePeriod& period : periods) databases.insert(period.database_id);
   for (const RestorablePeriod& period : periods) {
     // Rounded up, so that `restore --to` accepts it.
-    const std::string from = date_of(period.from_us + 999'999);
-    const std::string until = std::max(from, date_of(period.until_us));
+    const std::string from = utc_text(period.from_us + 999'999);
+    const std::string until = std::max(from, utc_text(period.until_us));
     const std::string database = database_name(period.database_id);
     JsonObject json;
     json.add("from", std::string_view(from));
@@ -52,10 +53,10 @@ Status print_periods(Env& env, const std::string& folder, const Output& out) {
     json.add("to_us", period.until_us);
     json.add("database", std::string_view(database));
     // Rounding would move a period without a whole second past its end. JSON has the exact numbers.
-    const bool is_brief = until != date_of(period.until_us);
+    const bool is_brief = until != utc_text(period.until_us);
     out.result(
-        fmt::format("restorable from {} to {}{}", is_brief ? exact_date_of(period.from_us) : from,
-                    is_brief ? exact_date_of(period.until_us) : until,
+        fmt::format("restorable from {} to {}{}", is_brief ? utc_text(period.from_us, 6) : from,
+                    is_brief ? utc_text(period.until_us, 6) : until,
                     databases.size() > 1 ? ", of database " + database : ""),
         json.finish());
   }
@@ -67,10 +68,10 @@ void print_cuts(const MarkedCuts& cuts, const Output& out) {
     const bool is_complete = !first_missing_slot(backups);
     JsonObject json;
     json.add("id", cut);
-    json.add("taken", std::string_view(date_of(cut)));
+    json.add("taken", std::string_view(utc_text(cut)));
     json.add("shards", uint64_t{backups.size()});
     json.add("complete", is_complete);
-    out.result(fmt::format("{}  {}  {}{}", cut, date_of(cut),
+    out.result(fmt::format("{}  {}  {}{}", cut, utc_text(cut),
                            human_count(backups.size(), "shard", "shards"),
                            is_complete ? "" : ", incomplete"),
                json.finish());

@@ -9,6 +9,7 @@
 
 #include "base/json_object.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "care/backup_index.h"
 #include "care/commit_log.h"
 #include "care/cut_marks.h"
@@ -88,11 +89,11 @@ Status back_up_once(Env& env, const Target& cluster, const BackupPlan& plan, Bac
   loop->note_any_change();
   loop->note_progress(begun_us);
   JsonObject json;
-  json.add("taken", std::string_view(date_of(begun_us)));
+  json.add("taken", std::string_view(utc_text(begun_us)));
   json.add("shards", uint64_t{shards.items.size()});
-  loop->print(
-      fmt::format("{}  {}", date_of(begun_us), human_count(shards.items.size(), "shard", "shards")),
-      json.finish());
+  loop->print(fmt::format("{}  {}", utc_text(begun_us),
+                          human_count(shards.items.size(), "shard", "shards")),
+              json.finish());
   return {};
 }
 

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "care/backup_status.h"
 #include "care/commit_shipper.h"
 #include "care/live_backup.h"
@@ -136,7 +137,7 @@ class FolderBackups {
     if (!shipper_.has_chain()) {
       has_base_ = false;
       loop_.note(fmt::format("warning: cannot follow after {}: {}; starting a new base backup",
-                             date_of(shipper_.newest().until_us), shipped.status().message()));
+                             utc_text(shipper_.newest().until_us), shipped.status().message()));
       return kShippingInterval;
     }
     loop_.report("following", shipped.status());

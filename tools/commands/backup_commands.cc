@@ -12,6 +12,7 @@
 #include "ashlar/repair.h"
 #include "base/json_object.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "care/backup_index.h"
 #include "care/commit_log.h"
 #include "care/restore.h"
@@ -246,8 +247,7 @@ Result<uint64_t> restore_time_us(const Output& out, std::string_view text) {
   if (us < 0) return Status::invalid_argument("--to lies before 1970");
   if (is_duration(text) && moment > now) {
     warning = fmt::format(
-        "--to {} counts from now, and means {}. For the past write '{}'", text,
-        date_of(static_cast<uint64_t>(us)),
+        "--to {} counts from now, and means {}. For the past write '{}'", text, utc_text(us),
         parse_count(text).ok() ? fmt::format("@{}", text) : fmt::format("{} ago", text));
   }
   if (!warning.empty()) out.note("warning: " + warning);
@@ -291,13 +291,13 @@ Outcome restore(Session& session, const Arguments& arguments) {
   JsonObject json;
   json.raw("backup", json_of(report.backup, false));
   json.add("commits_replayed", report.commits_replayed);
-  json.add("reached", std::string_view(date_of(report.reached_us)));
+  json.add("reached", std::string_view(utc_text(report.reached_us)));
   std::string text = fmt::format("restored backup {:06} of {}", report.backup.number,
-                                 date_of(report.backup.taken_us));
+                                 utc_text(report.backup.taken_us));
   if (options.to_us || report.commits_replayed > 0) {
     text += fmt::format(" and {} behind it, up to {}",
                         human_count(report.commits_replayed, "commit", "commits"),
-                        date_of(report.reached_us));
+                        utc_text(report.reached_us));
   }
   session.out().result(text, json.finish());
   return true;

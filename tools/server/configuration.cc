@@ -3,12 +3,12 @@
 #include <sys/un.h>
 
 #include <algorithm>
-#include <cctype>
 #include <cstdlib>
 #include <ctime>
 #include <optional>
 #include <sstream>
 
+#include "base/ascii.h"
 #include "base/try.h"
 #include "cluster/model/node_profile.h"
 #include "tools/server/setting_values.h"
@@ -341,7 +341,7 @@ const std::vector<SettingSpec>& setting_specs() {
 
 SettingValue variable_for(std::string_view name) {
   std::string variable = "ASHLAR_";
-  for (const char c : name) variable += c == '-' ? '_' : static_cast<char>(std::toupper(c));
+  for (const char c : name) variable += c == '-' ? '_' : to_upper(c);
   const char* text = std::getenv(variable.c_str());
   return {text == nullptr ? "" : text, variable};
 }

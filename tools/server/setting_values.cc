@@ -1,11 +1,11 @@
 #include "tools/server/setting_values.h"
 
-#include <cctype>
 #include <cstdio>
 #include <filesystem>
 #include <sstream>
 
 #include "ashlar/path.h"
+#include "base/ascii.h"
 #include "base/try.h"
 #include "tools/server/small_file.h"
 
@@ -70,7 +70,7 @@ Status take_ip_addresses(const std::string& text, std::vector<std::string>* targ
 Status take_host_names(const std::string& text, std::vector<std::string>* target) {
   std::istringstream list(text);
   for (std::string name; std::getline(list, name, ',');) {
-    for (char& c : name) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    name = to_lower(name);
     if (name.empty() ||
         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-._") != name.npos) {
       return Status::invalid_argument("'" + name + "' is not a host name without scheme and port");

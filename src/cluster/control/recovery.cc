@@ -1,13 +1,13 @@
 #include "cluster/control/recovery.h"
 
 #include <algorithm>
-#include <ctime>
 #include <map>
 #include <set>
 #include <tuple>
 #include <utility>
 
 #include "api/database_internals.h"
+#include "base/utc_time.h"
 #include "cluster/commit/records.h"
 #include "cluster/control/redundancy.h"
 #include "cluster/control/set_up.h"
@@ -23,14 +23,6 @@ namespace {
 constexpr char kStagingFolderName[] = "recovery.new";
 constexpr char kOldContentFolderName[] = "before-recovery";
 constexpr char kReportFileName[] = "RECOVERY.txt";
-
-std::string utc_text(uint64_t time_us) {
-  const auto seconds = static_cast<std::time_t>(time_us / 1'000'000);
-  std::tm parts{};
-  char text[64];
-  if (::gmtime_r(&seconds, &parts) == nullptr) return "an unknown time";
-  return {text, std::strftime(text, sizeof(text), "%F %T UTC", &parts)};
-}
 
 // Builds the new content of the node's folder in the staging folder.
 class RecoveryBuilder {

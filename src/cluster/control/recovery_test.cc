@@ -94,7 +94,7 @@ TEST(QuorumRecovery, AppliesTheRestOfTheLogWithItsSplits) {
   write_survivor(env, 1, 1, SlotRange::all(), 1,
                  {entry_that_sets("a"), entry_that_splits(2, 100), entry_that_sets("b")});
   const std::string report = recover_cluster({"node1"}, recovery_options(env)).value();
-  EXPECT_NE(report.find("after 1970-01-02 00:00:00 UTC may be lost"), report.npos) << report;
+  EXPECT_NE(report.find("after 1970-01-02T00:00:00Z may be lost"), report.npos) << report;
   EXPECT_EQ(recovered_content(env), "0-99=b 100-16383=a ");
 }
 

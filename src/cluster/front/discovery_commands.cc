@@ -211,7 +211,7 @@ Status choose_shard(Call& call) {
                       redis::integer_argument(call.args[4], 0, redis::kDatabaseCount - 1));
     ASHLAR_TRY_ASSIGN(route.snapshot, redis::integer_argument(call.args[5]));
   }
-  if (redis::is_word(call.args[1], "none")) return answer_ok(call);
+  if (is_word(call.args[1], "none")) return answer_ok(call);
   ASHLAR_TRY_ASSIGN(const int64_t group,
                     redis::integer_argument(call.args[1], is_peer ? 0 : 1, UINT32_MAX));
   if (call.args.size() >= 4) {

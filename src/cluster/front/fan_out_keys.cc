@@ -55,7 +55,7 @@ Status randomkey(const ClusterView& view, Call& call) {
 Status flush(const ClusterView& view, Call& call) {
   const redis::Arguments mode = call.args.subspan(1);
   if (mode.size() > 1 ||
-      (mode.size() == 1 && !redis::is_word(mode[0], "sync") && !redis::is_word(mode[0], "async"))) {
+      (mode.size() == 1 && !is_word(mode[0], "sync") && !is_word(mode[0], "async"))) {
     return redis::syntax_error();
   }
   const FanOut fan_out(&view, &call);
@@ -136,8 +136,7 @@ Status refill(const FanOut& fan_out, ScanState* state) {
 
 Status scan(const ClusterView& view, redis::ScanCursors& cursors, Call& call) {
   // The other options come in pairs.
-  const bool asks_for_all =
-      call.args.size() % 2 == 1 && redis::is_word(call.args.back(), "allshards");
+  const bool asks_for_all = call.args.size() % 2 == 1 && is_word(call.args.back(), "allshards");
   const redis::Arguments command = call.args.first(call.args.size() - (asks_for_all ? 1 : 0));
   ASHLAR_TRY_ASSIGN(const redis::ScanArguments asked,
                     redis::scan_arguments(command.subspan(1), true));

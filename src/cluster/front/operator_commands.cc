@@ -67,7 +67,7 @@ Result<std::shared_ptr<const Topology>> await_node_table(const ClusterView& view
 // Whether FORCE follows the command's first `count` words.
 Result<bool> force_argument(const Call& call, std::size_t count) {
   if (call.args.size() == count) return false;
-  if (call.args.size() > count + 1 || !redis::is_word(call.args[count], "force"))
+  if (call.args.size() > count + 1 || !is_word(call.args[count], "force"))
     return redis::syntax_error();
   return true;
 }
@@ -118,7 +118,7 @@ Status status(const ClusterView& view, Call& call) {
     call.reply.verbatim(describe_status(view));
     return {};
   }
-  if (call.args.size() > 3 || !redis::is_word(call.args[2], "json")) return redis::syntax_error();
+  if (call.args.size() > 3 || !is_word(call.args[2], "json")) return redis::syntax_error();
   call.reply.bulk(status_json(view));
   return {};
 }

@@ -104,7 +104,7 @@ Result<int64_t> set_replicas(NodeTable* table, redis::Arguments arguments) {
 // If the command ends with CHECKED, the edit is made only if it is safe. The check sees the table
 // of this batch, so of two concurrent steps the second takes the first into account.
 Status edit_table_safely(SafetyCheck check, const TableEdit& change, Call& call) {
-  if (!redis::is_word(call.args.back(), "checked")) return edit_table(change, call);
+  if (!is_word(call.args.back(), "checked")) return edit_table(change, call);
   const auto checked = [&](NodeTable* table, redis::Arguments arguments) -> Result<int64_t> {
     Topology topology = *view_of(call).context.directory.topology();
     for (const auto& [id, entry] : table->nodes) {

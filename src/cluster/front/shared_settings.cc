@@ -22,8 +22,7 @@ bool is_shared_setting(std::string_view name) {
                                          "latency-monitor-threshold", "tracking-table-max-keys",
                                          "repl-backlog-size",         "cluster-log-size",
                                          "cluster-rebuild-after"};
-  return std::ranges::any_of(kNames,
-                             [name](std::string_view each) { return redis::is_word(name, each); });
+  return std::ranges::any_of(kNames, [name](std::string_view each) { return is_word(name, each); });
 }
 
 std::vector<SharedRecord::Setting> shared_settings_in(const redis::Call& call) {
@@ -31,7 +30,7 @@ std::vector<SharedRecord::Setting> shared_settings_in(const redis::Call& call) {
   if (redis::client_of(call).route.is_peer()) return settings;  // see adopt()
   for (std::size_t at = 2; at + 1 < call.args.size(); at += 2) {
     if (is_shared_setting(call.args[at]))
-      settings.push_back({redis::to_upper(call.args[at]), std::string(call.args[at + 1])});
+      settings.push_back({to_upper(call.args[at]), std::string(call.args[at + 1])});
   }
   return settings;
 }

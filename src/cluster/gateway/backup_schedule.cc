@@ -143,11 +143,11 @@ Result<BackupSchedule> BackupSchedule::parse(const redis::Call& call) {
       return redis::command_error("ERR value is out of range");
     }
     const auto number = static_cast<uint64_t>(given);
-    if (redis::is_word(call.args[i], "every")) {
+    if (is_word(call.args[i], "every")) {
       schedule.interval_s = number;
-    } else if (redis::is_word(call.args[i], "keep") && schedule.retention.keeps_all()) {
+    } else if (is_word(call.args[i], "keep") && schedule.retention.keeps_all()) {
       schedule.retention.count = number;
-    } else if (redis::is_word(call.args[i], "keepfor") && schedule.retention.keeps_all()) {
+    } else if (is_word(call.args[i], "keepfor") && schedule.retention.keeps_all()) {
       schedule.retention.period_us = number * kMicrosecondsPerSecond;
     } else {
       return redis::syntax_error();

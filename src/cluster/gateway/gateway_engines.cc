@@ -129,7 +129,7 @@ Status info(const Handler& handler, Call& call) {
   text.erase(0, text.find('\n') + 1);
   if (text.ends_with(kKeyspaceTitle)) {
     const bool is_named = std::ranges::any_of(
-        call.args, [](std::string_view word) { return redis::is_word(word, "keyspace"); });
+        call.args, [](std::string_view word) { return is_word(word, "keyspace"); });
     const Result<std::string> lines = keyspace_lines(call, is_named);
     if (is_named) ASHLAR_TRY(lines.status());
     lines.ok() ? text.append(*lines) : text.erase(text.size() - kKeyspaceTitle.size());

@@ -47,12 +47,12 @@ struct FeedRequest {
 Result<FeedRequest> parse_request(redis::Arguments arguments) {
   FeedRequest request;
   for (; arguments.size() >= 2; arguments = arguments.subspan(2)) {
-    if (redis::is_word(arguments[0], "after")) {
+    if (is_word(arguments[0], "after")) {
       request.after = arguments[1];
-    } else if (redis::is_word(arguments[0], "block")) {
+    } else if (is_word(arguments[0], "block")) {
       ASHLAR_TRY_ASSIGN(request.block_ms, redis::timeout_in_milliseconds(arguments[1]));
     } else {
-      if (redis::is_word(arguments[0], "count"))
+      if (is_word(arguments[0], "count"))
         request.count = redis::integer_argument(arguments[1]).value_or(0);
       request.for_shards = with_arguments(std::move(request.for_shards), arguments.first(2));
     }

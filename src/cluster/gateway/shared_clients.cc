@@ -33,7 +33,7 @@ Status list(const ClusterView& view, Call& call) {
 // A connection from before its node has joined has an id that other nodes may have given too.
 bool names_early_client(redis::Arguments arguments) {
   for (std::size_t at = 2; at < arguments.size(); ++at) {
-    if (redis::is_word(arguments[at - 1], "id") || redis::is_word(arguments[at - 1], "unblock"))
+    if (is_word(arguments[at - 1], "id") || is_word(arguments[at - 1], "unblock"))
       return std::cmp_less(redis::parse_integer(arguments[at]).value_or(INT64_MAX),
                            kClientIdsPerNode);
   }

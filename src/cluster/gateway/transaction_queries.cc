@@ -37,7 +37,7 @@ Result<bool> query_shards(const redis::Call& call, std::string_view prefix,
 // A range in a writing ASH.BEGIN reads through the backend, which notes how far it has got. A count
 // with a limit asks the shards for its keys [TXN-6].
 bool suits_shards(const redis::Call& call) {
-  if (redis::is_word(call.args[0], "ash.count") && call.store.expiring_reads().is_enabled()) {
+  if (is_word(call.args[0], "ash.count") && call.store.expiring_reads().is_enabled()) {
     const auto count = redis::query_commands::parse_query(call.args);
     if (count.ok() && count->has_limit()) return false;
   }

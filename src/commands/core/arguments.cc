@@ -1,7 +1,6 @@
 #include "commands/core/arguments.h"
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
 #include <cmath>
 #include <memory>
@@ -21,10 +20,6 @@ namespace {
 constexpr uint64_t kLongestTimeoutMs = uint64_t{1} << 42;
 constexpr std::size_t kComparisonsPerStep = 64;
 
-char lower_case(char c) {
-  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-}
-
 Status error_or(std::string_view error, std::string_view usual) {
   return command_error(error.empty() ? usual : error);
 }
@@ -33,7 +28,7 @@ Status error_or(std::string_view error, std::string_view usual) {
 // past that element.
 bool matches_element(std::string_view pattern, std::size_t* at, char c, bool ignore_case) {
   const auto fold = [&](char any) {
-    return static_cast<unsigned char>(ignore_case ? lower_case(any) : any);
+    return static_cast<unsigned char>(ignore_case ? to_lower(any) : any);
   };
   std::size_t& i = *at;
   const char first = pattern[i++];
@@ -91,22 +86,6 @@ Result<bool> match(std::string_view pattern, std::string_view text, bool ignore_
 }
 
 }  // namespace
-
-bool is_word(std::string_view argument, std::string_view word) {
-  return std::ranges::equal(argument, word, [](char a, char b) { return lower_case(a) == b; });
-}
-
-std::string to_lower(std::string_view text) {
-  std::string lower(text);
-  std::ranges::transform(lower, lower.begin(), lower_case);
-  return lower;
-}
-
-std::string to_upper(std::string_view text) {
-  std::string upper(text);
-  for (char& c : upper) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-  return upper;
-}
 
 std::vector<std::string_view> split_words(std::string_view text) {
   constexpr std::string_view kBlanks = " \t\r";

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "ashlar/result.h"
+#include "base/ascii.h"
 #include "types/allowance.h"
 
 namespace ashlar::redis {
@@ -15,10 +16,6 @@ namespace ashlar::redis {
 // The command's name comes first.
 using Arguments = std::span<const std::string_view>;
 
-// Compares without regard to case. `word` is in lower case.
-bool is_word(std::string_view argument, std::string_view word);
-std::string to_lower(std::string_view text);
-std::string to_upper(std::string_view text);
 // The parts between spaces, tabs and carriage returns. None is empty.
 std::vector<std::string_view> split_words(std::string_view text);
 

@@ -1,11 +1,11 @@
 #include "server/run/database_swap.h"
 
 #include <chrono>
-#include <ctime>
 #include <thread>
 #include <utility>
 
 #include "api/database_internals.h"
+#include "base/utc_time.h"
 #include "db/folder_swap.h"
 #include "server/run/writer.h"
 
@@ -20,12 +20,9 @@ constexpr std::chrono::milliseconds kSwapPause{1000};
 
 // Such as "aside-20260131T120000Z-4711".
 std::string aside_label(Env& env) {
-  const auto now = static_cast<std::time_t>(env.wall_clock_us() / 1'000'000);
-  std::tm parts{};
-  char text[32];
-  const std::size_t bytes =
-      std::strftime(text, sizeof(text), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &parts));
-  return "aside-" + std::string(text, bytes) + "-" + std::to_string(env.random() % 10000);
+  std::string now = utc_text(env.wall_clock_us());
+  std::erase_if(now, [](char byte) { return byte == '-' || byte == ':'; });
+  return "aside-" + now + "-" + std::to_string(env.random() % 10000);
 }
 
 }  // namespace
