@@ -1,13 +1,12 @@
 # CONTRIBUTING.md explains why older tools can still build the product.
 cmake_minimum_required(VERSION 3.25...4.4)
-project(ashlar VERSION 0.6.0 LANGUAGES CXX DESCRIPTION "An embedded key-value database engine")
+project(ashlar VERSION 0.7.0 LANGUAGES CXX DESCRIPTION "An embedded key-value database engine")
 
 # src/base/coding.h checks the byte order.
 if(CMAKE_SIZEOF_VOID_P LESS 8)
   message(FATAL_ERROR "Ashlar needs a 64-bit target.")
 endif()
 
-# The public headers need only C++20.
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
@@ -61,6 +60,8 @@ enable_testing()
 
 # The layer table. Each layer includes only the layers that it names here, and theirs.
 ashlar_layer(base DEPS)
+set_source_files_properties(src/base/release.cc PROPERTIES
+  COMPILE_DEFINITIONS ASHLAR_VERSION="${PROJECT_VERSION}")
 ashlar_layer(env DEPS base)
 ashlar_programs_only(env sim/*)
 ashlar_layer(wal DEPS env HOT)
@@ -88,6 +89,10 @@ ashlar_layer(index DEPS txn filter)
 ashlar_layer(query DEPS index ONE_THREAD)
 ashlar_layer(types DEPS txn ONE_THREAD HOT)
 ashlar_programs_only(types flush hyperloglog key_counter random_key rdb_* string_rewrites sweep)
+if(ASHLAR_BUILDS_PROGRAMS)
+  ashlar_dependency(lzf liblzf)
+  target_link_libraries(ashlar_types PRIVATE ashlar_dep_lzf)
+endif()
 ashlar_layer(api DEPS query feed types HOT)
 # So that a static program without these calls links none of care, feed and types.
 ashlar_separate_unit(api collection_calls database_backup database_changes repair verify)
@@ -100,7 +105,6 @@ ashlar_layer(connect DEPS remote COLD)
 ashlar_programs_only(connect on_demand_service)
 ashlar_layer(bulk DEPS api resp COLD)
 ashlar_layer(c DEPS connect bulk)
-target_compile_definitions(ashlar_c PRIVATE ASHLAR_VERSION="${PROJECT_VERSION}")
 # So that a static program without these calls links none of the six layers before c.
 set_source_files_properties(src/c/connect.cc src/c/batch_jobs.cc PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON)
@@ -116,7 +120,6 @@ if(ASHLAR_SERVER)
   ashlar_layer(commands DEPS api resp PROGRAMS_ONLY ONE_THREAD)
   target_link_libraries(ashlar_commands PUBLIC ashlar_dep_lua ashlar_dep_crypto)
   ashlar_layer(server DEPS commands replication connect PROGRAMS_ONLY)
-  target_compile_definitions(ashlar_server PRIVATE ASHLAR_VERSION="${PROJECT_VERSION}")
   include(cmake/RaftBridge.cmake)
   ashlar_layer(raft DEPS db PROGRAMS_ONLY ONE_THREAD)
   file(RELATIVE_PATH bridge_from_program /${CMAKE_INSTALL_BINDIR} /${CMAKE_INSTALL_LIBDIR}/ashlar)
@@ -133,7 +136,6 @@ if(ASHLAR_SERVER)
   find_path(ASHLAR_BEAST_INCLUDE boost/beast/http/parser.hpp REQUIRED)
   ashlar_layer(web DEPS cluster client PROGRAMS_ONLY ONE_THREAD COLD)
   target_include_directories(ashlar_web SYSTEM PRIVATE ${ASHLAR_BEAST_INCLUDE})
-  target_compile_definitions(ashlar_web PRIVATE ASHLAR_VERSION="${PROJECT_VERSION}")
   target_link_libraries(ashlar_web PUBLIC ashlar_dep_prometheus)
   include(cmake/Console.cmake)
 endif()

@@ -16,6 +16,8 @@ endfunction()
 
 ashlar_dependency(isal libisal)      # CRC32C
 ashlar_dependency(xxhash libxxhash)  # hash of keys
+ashlar_dependency(md libmd)          # SHA-256 of long names
+ashlar_dependency(tommath libtommath)  # index keys of integers beyond 64 bits
 ashlar_dependency(lz4 liblz4)
 ashlar_dependency(zstd libzstd)
 # Some distributions add a pkg-config file to Snappy. Its own build installs only a CMake package.

@@ -8,8 +8,8 @@
 include(CMakePackageConfigHelpers)
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 
-set(ASHLAR_PKGCONFIG_MODULES libisal libxxhash liblz4 libzstd snappy simdjson re2
-  ${ASHLAR_ICU_MODULES})
+set(ASHLAR_PKGCONFIG_MODULES libisal libxxhash liblz4 libzstd snappy simdjson re2 libmd
+  libtommath ${ASHLAR_ICU_MODULES})
 if(NOT ashlar_pc_snappy_FOUND)
   list(REMOVE_ITEM ASHLAR_PKGCONFIG_MODULES snappy)
   get_target_property(snappy Snappy::snappy LOCATION)

@@ -7,7 +7,12 @@
 
 set_property(GLOBAL PROPERTY ASHLAR_LAYERS "")
 set(ASHLAR_SYSTEM_LIBRARIES ashlar_dep_isal ashlar_dep_xxhash ashlar_dep_lz4 ashlar_dep_zstd
-  ashlar_dep_snappy ashlar_dep_simdjson ashlar_dep_re2 ashlar_dep_icu Threads::Threads)
+  ashlar_dep_snappy ashlar_dep_simdjson ashlar_dep_re2 ashlar_dep_icu ashlar_dep_md
+  ashlar_dep_tommath Threads::Threads)
+
+if(ASHLAR_TOOLS OR ASHLAR_SERVER OR ASHLAR_TESTS OR ASHLAR_FUZZ OR ASHLAR_BENCH)
+  set(ASHLAR_BUILDS_PROGRAMS ON)
+endif()
 
 # ashlar_layer(NAME DEPS below... [ONE_THREAD] [HOT|COLD] [PROGRAMS_ONLY]): every .cc in
 # src/NAME, and NAME_test from every _test.cc.
@@ -86,11 +91,17 @@ function(ashlar_separate_unit name)
 endfunction()
 
 # ashlar_programs_only(NAME FILE...): no public call reaches these sources of the layer, so the
-# installed library leaves them out. They are given without .cc, and may be globs.
+# installed library leaves them out, and a build of the library alone does not compile them. They are
+# given without .cc, and may be globs.
 function(ashlar_programs_only name)
   list(TRANSFORM ARGN REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/${name}/\\0.cc")
   file(GLOB files RELATIVE ${PROJECT_SOURCE_DIR}/src/${name} ${ARGN})
   list(FILTER files EXCLUDE REGEX "_test[.]cc$")
+  if(NOT ASHLAR_BUILDS_PROGRAMS)
+    list(TRANSFORM files PREPEND ${PROJECT_SOURCE_DIR}/src/${name}/)
+    set_source_files_properties(${files} PROPERTIES HEADER_FILE_ONLY ON)
+    return()
+  endif()
   list(TRANSFORM files REPLACE "[.]cc$" "")
   ashlar_separate_unit(${name} ${files})
   list(JOIN files "|" files)
@@ -129,7 +140,7 @@ function(ashlar_library)
   file(GLOB public_headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/ashlar/*.h)
   target_sources(ashlar PUBLIC FILE_SET HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR}/include
     FILES ${public_headers})
-  target_compile_features(ashlar PUBLIC cxx_std_20)
+  target_compile_features(ashlar PUBLIC cxx_std_23)
   set_target_properties(ashlar PROPERTIES LINKER_LANGUAGE CXX)
   foreach(library IN LISTS ASHLAR_SYSTEM_LIBRARIES)
     target_link_libraries(ashlar PUBLIC $<BUILD_INTERFACE:${library}>)

@@ -10,7 +10,7 @@ set_target_properties(ashlar_shared PROPERTIES OUTPUT_NAME ashlar EXPORT_NAME sh
   VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
   LINKER_LANGUAGE CXX LINK_DEPENDS ${exports})
 target_include_directories(ashlar_shared INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
-target_compile_features(ashlar_shared INTERFACE cxx_std_20)
+target_compile_features(ashlar_shared INTERFACE cxx_std_23)
 target_link_libraries(ashlar_shared PRIVATE ${ASHLAR_SYSTEM_LIBRARIES})
 # nodelete: background threads and thread_local destructors may run after dlclose().
 target_link_options(ashlar_shared PRIVATE "LINKER:--version-script=${exports}" LINKER:-z,nodelete

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/check.h"
+#include "base/checksum.h"
 #include "base/coding.h"
 #include "db/engine.h"
 #include "env/sim/sim_env.h"
@@ -53,7 +54,7 @@ void check_payload(Engine& engine, std::string_view body, unsigned version) {
   store.allowance() = redis::Allowance(100'000, std::size_t{1} << 20);
   std::string payload(body);
   append_fixed(&payload, static_cast<uint16_t>(version));
-  append_fixed(&payload, rdb::extend_checksum(0, payload));
+  append_fixed(&payload, crc64(payload));
   ASHLAR_CHECK(rdb::payload_version(payload) == version);
   if (const auto codes = rdb::read_libraries(payload, std::size_t{1} << 20); codes.ok()) {
     redis::Allowance unlimited;

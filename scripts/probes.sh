@@ -74,6 +74,7 @@ has_counterpart() {
       [[ -d /usr/share/gocode/src/go.etcd.io/etcd/raft || -d ${GOPATH-}/src/go.etcd.io/etcd/raft ]]
       ;;
     libisal-dev | libxxhash-dev | liblz4-dev | libzstd-dev | libedit-dev) has_module "$name" ;;
+    libmd-dev | libtommath-dev | liblzf-dev) has_module "$name" ;;
     libsimdjson-dev | libre2-dev | libfmt-dev | libspdlog-dev) has_module "${name#lib}" ;;
     libgtest-dev | libgmock-dev) has_module "${name#lib}" ;;
     libsnappy-dev) has_module snappy || has_file include/snappy.h ;;

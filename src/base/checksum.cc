@@ -1,6 +1,8 @@
 #include "base/checksum.h"
 
 #include <isa-l/crc.h>
+#include <isa-l/crc64.h>
+#include <sha2.h>
 
 #include <algorithm>
 
@@ -82,6 +84,23 @@ uint32_t crc32c_of_words(std::initializer_list<uint32_t> words, uint32_t before)
   if (has_crc32c_instruction) return crc32c_of_few(words, before);
   return crc32c_by_library(
       {reinterpret_cast<const char*>(words.begin()), words.size() * sizeof(uint32_t)}, before);
+}
+
+uint64_t crc64(std::string_view bytes, uint64_t before) {
+  // ISA-L inverts the value at both ends, and Redis does not.
+  const uint64_t inverted =
+      crc64_jones_refl(~before, reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size());
+  if (has_upper_halves) clear_upper_halves();
+  return ~inverted;
+}
+
+std::string sha256_digest(std::string_view bytes) {
+  SHA2_CTX context;
+  SHA256Init(&context);
+  SHA256Update(&context, reinterpret_cast<const uint8_t*>(bytes.data()), bytes.size());
+  std::string digest(SHA256_DIGEST_LENGTH, 0);
+  SHA256Final(reinterpret_cast<uint8_t*>(digest.data()), &context);
+  return digest;
 }
 
 }  // namespace ashlar

@@ -1,9 +1,11 @@
-// CRC32C (Castagnoli polynomial, RFC 3720 appendix B.4), the checksum of everything on disk.
+// CRC32C (Castagnoli polynomial, RFC 3720 appendix B.4), the checksum of everything on disk; and
+// the CRC-64 and SHA-256 of the server's data.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
+#include <string>
 #include <string_view>
 
 namespace ashlar {
@@ -23,5 +25,11 @@ inline uint32_t checksum_seed(uint64_t file, uint64_t offset) {
   x = (x ^ (x >> 32)) * 0xd6e8feb86659fd93u;
   return static_cast<uint32_t>(x ^ (x >> 32));
 }
+
+// The CRC-64 of Redis's dumps (Jones's polynomial, reflected). `before` is as for crc32c().
+uint64_t crc64(std::string_view bytes, uint64_t before = 0);
+
+// The 32 bytes of the digest, for the stored keys of long names. Secrets go through OpenSSL.
+std::string sha256_digest(std::string_view bytes);
 
 }  // namespace ashlar

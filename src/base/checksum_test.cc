@@ -6,6 +6,8 @@
 #include <set>
 #include <string>
 
+#include "base/hex.h"
+
 namespace ashlar {
 namespace {
 
@@ -66,6 +68,25 @@ TEST(Checksum, SeedsTellFilesAndPlacesApart) {
     for (uint64_t page = 0; page < 100; ++page) seeds.insert(checksum_seed(file, page * 4096));
   }
   EXPECT_GE(seeds.size(), 9999u);  // 10000 numbers of 32 bits collide once in a hundred runs
+}
+
+TEST(Crc64, HasTheCheckValueOfRedisAlsoInParts) {
+  EXPECT_EQ(crc64("123456789"), 0xe9c6d914c4b8d9caU);
+  EXPECT_EQ(crc64("6789", crc64("12345")), 0xe9c6d914c4b8d9caU);
+  EXPECT_EQ(crc64("", 7), 7U);
+}
+
+// The expected digests come from Python's hashlib.
+TEST(Sha256, AgreesWithAnotherImplementationAtEveryLength) {
+  EXPECT_EQ(to_hex(sha256_digest("abc")),
+            "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
+  std::string message, digests;
+  for (int length = 0; length < 1300; ++length) {
+    digests += sha256_digest(message);
+    message.push_back(static_cast<char>(length * 7));
+  }
+  EXPECT_EQ(to_hex(sha256_digest(digests)),
+            "b3638be7da08051de35f8033099d191f8f22ceb2a589140f0cf920358e811dc7");
 }
 
 }  // namespace

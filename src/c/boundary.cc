@@ -7,6 +7,8 @@
 #include <stdexcept>
 #include <string>
 
+#include "base/release.h"
+
 namespace ashlar::c {
 namespace {
 
@@ -90,7 +92,7 @@ const char* ashlar_error_message() {
 }
 
 const char* ashlar_version() {
-  return ASHLAR_VERSION;
+  return ashlar::release_name().data();
 }
 
 void ashlar_free(void* buffer) {

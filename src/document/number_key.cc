@@ -59,8 +59,10 @@ std::string key_among_doubles(bool negative, double whole, const std::string& re
 std::string integer_key(bool negative, uint64_t magnitude) {
   const int cut = std::max(static_cast<int>(std::bit_width(magnitude)) - kDoubleBits, 0);
   const uint64_t rest = magnitude & ((uint64_t{1} << cut) - 1);
-  return key_among_doubles(negative, static_cast<double>(magnitude - rest),
-                           BigInteger::from_integer(rest).to_bytes());
+  std::string bytes;
+  append_big_endian(rest, &bytes);
+  bytes.erase(0, bytes.find_first_not_of('\0'));
+  return key_among_doubles(negative, static_cast<double>(magnitude - rest), bytes);
 }
 
 std::string decimal_key(const DecimalNumber& number) {
@@ -85,9 +87,9 @@ std::string decimal_key(const DecimalNumber& number) {
 std::string big_number_key(std::string_view text) {
   const auto spelling = spell_number(text);
   ASHLAR_CHECK(spelling.has_value());
-  if (spelling->is_integer() && spelling->integer.size() <= BigInteger::kMaximumDigits) {
-    if (const auto split = BigInteger::from_digits(spelling->integer).split()) {
-      return key_among_doubles(spelling->negative, split->whole, split->rest.to_bytes());
+  if (spelling->is_integer()) {
+    if (const auto split = split_integer(spelling->integer)) {
+      return key_among_doubles(spelling->negative, split->whole, split->rest);
     }
   }
   return decimal_key(DecimalNumber(*spelling));
@@ -135,9 +137,7 @@ Result<JsonValue> take_among_doubles(KeyReader* reader) {
   if (magnitude < 0x1p53 || std::signbit(whole) != negative) {
     return reader->error("a rest where there is none");
   }
-  BigInteger number = BigInteger::from_double(magnitude);
-  number.add(BigInteger::from_bytes(rest));
-  return *parse_number((negative ? "-" : "") + number.to_digits());
+  return *parse_number((negative ? "-" : "") + to_digits({magnitude, rest}));
 }
 
 // The digits two by two, up to their end.
@@ -160,9 +160,8 @@ Result<std::string> take_digits(KeyReader* reader, bool negative) {
 // The text of 0.DIGITS * 10^EXPONENT: all digits where an integer just above DBL_MAX would be read
 // as a double in any other form, else 1.25e400.
 std::string spelled(std::string digits, std::string exponent) {
-  if (exponent == std::to_string(BigInteger::kMaximumDigits) &&
-      digits.size() <= BigInteger::kMaximumDigits) {
-    digits.resize(BigInteger::kMaximumDigits, '0');
+  if (exponent == std::to_string(kMaximumIntegerDigits) && digits.size() <= kMaximumIntegerDigits) {
+    digits.resize(kMaximumIntegerDigits, '0');
     return digits;
   }
   if (digits.size() > 1) digits.insert(1, ".");

@@ -13,13 +13,13 @@
 #include <vector>
 
 #include "base/byte_arena.h"
+#include "base/checksum.h"
 #include "base/coding.h"
 #include "base/hash.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "types/erasure_counts.h"
 #include "types/inline_pairs.h"
-#include "types/sha256.h"
 #include "types/staging.h"
 
 namespace ashlar::redis {

@@ -4,11 +4,11 @@
 #include <memory>
 #include <vector>
 
+#include "base/checksum.h"
 #include "base/coding.h"
 #include "base/head_mark.h"
 #include "base/try.h"
 #include "txn/expiring_reads.h"
-#include "types/sha256.h"
 
 namespace ashlar::redis {
 namespace hash_format {

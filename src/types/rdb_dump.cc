@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/checksum.h"
 #include "base/coding.h"
 #include "base/try.h"
 #include "types/elements.h"
@@ -72,7 +73,7 @@ class PayloadWriter {
 
   std::string finish() {
     append_fixed(&bytes_, static_cast<uint16_t>(version_));
-    append_fixed(&bytes_, extend_checksum(0, bytes_));
+    append_fixed(&bytes_, crc64(bytes_));
     return std::move(bytes_);
   }
 

@@ -49,7 +49,4 @@ inline constexpr unsigned kValkey9Version = 80;
 inline constexpr int64_t kEntryIsDeleted = 1;
 inline constexpr int64_t kEntryHasMasterFields = 2;
 
-// CRC-64 with Jones's polynomial, reflected. It starts at 0.
-uint64_t extend_checksum(uint64_t checksum, std::string_view bytes);
-
 }  // namespace ashlar::redis::rdb

@@ -1,69 +1,33 @@
 #include "types/rdb_input.h"
 
-#include <algorithm>
-#include <array>
-#include <optional>
+#include <lzf.h>
 
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/checksum.h"
 #include "types/rdb_format.h"
 
 namespace ashlar::redis::rdb {
 namespace {
 
-constexpr uint64_t kJonesPolynomial = 0x95AC9329AC4BC9B5;
 // Three bytes of LZF stand for at most 264.
 constexpr uint64_t kMaximumLzfRatio = 88;
 // A stream's entries also repeat the field names of their node, which has 100 entries by default.
 constexpr uint64_t kMaximumExpansion = 1024;
 
-constexpr std::array<uint64_t, 256> kChecksumTable = [] {
-  std::array<uint64_t, 256> table{};
-  for (std::size_t byte = 0; byte < table.size(); ++byte) {
-    uint64_t value = byte;
-    for (int bit = 0; bit < 8; ++bit) value = (value >> 1) ^ ((value & 1) * kJonesPolynomial);
-    table[byte] = value;
-  }
-  return table;
-}();
-
-// A control byte below 32 precedes literal bytes. Any other begins a reference to earlier output:
-// three bits of its length, perhaps a further byte of length, and 13 bits of distance.
 std::optional<std::string> expand_lzf(std::string_view in, uint64_t size) {
-  if (size / kMaximumLzfRatio > in.size()) return std::nullopt;
+  // liblzf takes no empty input, and answers 0 for an error.
+  if (in.empty() || size == 0 || size / kMaximumLzfRatio > in.size()) return std::nullopt;
+  if (!std::in_range<unsigned>(std::max<uint64_t>(in.size(), size))) return std::nullopt;
   std::string out(size, '\0');
-  std::size_t read = 0;
-  std::size_t written = 0;
-  const auto next = [&]() -> std::size_t { return static_cast<unsigned char>(in[read++]); };
-  while (read < in.size()) {
-    const std::size_t control = next();
-    std::size_t count = control >> 5;
-    if (count == 0) {
-      count = control + 1;
-      if (count > in.size() - read || count > size - written) return std::nullopt;
-      read += in.copy(&out[written], count, read);
-      written += count;
-      continue;
-    }
-    if (in.size() - read < (count == 7 ? 2U : 1U)) return std::nullopt;
-    count += 2 + (count == 7 ? next() : 0);
-    const std::size_t distance = ((control & 31) << 8) + next() + 1;
-    if (distance > written || count > size - written) return std::nullopt;
-    // The source may overlap the copy, and then repeats.
-    for (const std::size_t from = written - distance, end = written + count; written < end;) {
-      written += out.copy(&out[written], std::min(end - written, written - from), from);
-    }
-  }
+  const unsigned written = lzf_decompress(in.data(), static_cast<unsigned>(in.size()), out.data(),
+                                          static_cast<unsigned>(size));
   return written == size ? std::optional(std::move(out)) : std::nullopt;
 }
 
 }  // namespace
-
-uint64_t extend_checksum(uint64_t checksum, std::string_view bytes) {
-  for (const char byte : bytes) {
-    checksum =
-        kChecksumTable[(checksum ^ static_cast<unsigned char>(byte)) & 0xff] ^ (checksum >> 8);
-  }
-  return checksum;
-}
 
 void Input::fail(Status status) {
   if (ok()) status_ = std::move(status);
@@ -86,7 +50,7 @@ std::string_view Input::take(uint64_t most) {
   const std::string_view part = unread_.substr(0, most);
   unread_.remove_prefix(part.size());
   offset_ += part.size();
-  checksum_ = extend_checksum(checksum_, part);
+  checksum_ = crc64(part, checksum_);
   return part;
 }
 

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <cstddef>
 
+#include "base/checksum.h"
 #include "base/coding.h"
 #include "base/limits.h"
 #include "base/try.h"
@@ -60,7 +61,7 @@ std::optional<unsigned> payload_version(std::string_view payload) {
   if (version > kRedis88Version && version != kValkey9Version) return std::nullopt;
   payload.remove_suffix(sizeof(uint64_t));
   const auto stored = trailer.fixed<uint64_t>();
-  if (stored != 0 && stored != extend_checksum(0, payload)) return std::nullopt;
+  if (stored != 0 && stored != crc64(payload)) return std::nullopt;
   return version;
 }
 

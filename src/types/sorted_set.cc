@@ -6,12 +6,12 @@
 #include <set>
 #include <utility>
 
+#include "base/checksum.h"
 #include "base/coding.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "txn/transaction_state.h"
 #include "types/rank_requests.h"
-#include "types/sha256.h"
 
 namespace ashlar::redis {
 namespace {

@@ -8,6 +8,7 @@
 #include <map>
 
 #include "base/format_version.h"
+#include "base/release.h"
 #include "care/backup_status.h"
 #include "env/posix/posix_env.h"
 #include "net/tls.h"
@@ -34,7 +35,7 @@ struct CommandTotals {
 void add_process(const ServerState& server, MetricSet* metrics) {
   const bool is_synced = server.settings.durability == Durability::kDisk;
   metrics->gauge("build_info", 1, "The server's version and fixed settings, in the labels.",
-                 {{"version", ASHLAR_VERSION},
+                 {{"version", std::string(release_name())},
                   {"mode", server.router != nullptr ? "cluster" : "standalone"},
                   {"durability", is_synced ? "disk" : "process"}});
   if (const redis::Shard::Lease lease = server.shard->try_lease()) {

@@ -8,6 +8,8 @@ const path = require("node:path");
 const LIBRARIES = {
   "libisal": "libisal-dev",
   "libxxhash": "libxxhash-dev",
+  "libmd": "libmd-dev",
+  "libtommath": "libtommath-dev",
   "liblz4": "liblz4-dev",
   "libzstd": "libzstd-dev",
   "snappy": "libsnappy-dev",

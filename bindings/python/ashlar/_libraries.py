@@ -11,6 +11,8 @@ from collections.abc import Iterable, Iterator
 LIBRARIES = {
     "libisal": "libisal-dev",
     "libxxhash": "libxxhash-dev",
+    "libmd": "libmd-dev",
+    "libtommath": "libtommath-dev",
     "liblz4": "liblz4-dev",
     "libzstd": "libzstd-dev",
     "snappy": "libsnappy-dev",

@@ -12,6 +12,7 @@
 #include "base/format_version.h"
 #include "base/hex.h"
 #include "base/printable.h"
+#include "base/release.h"
 #include "commands/script/script_cache.h"
 #include "server/access/users.h"
 #include "server/admin/admin_families.h"
@@ -142,7 +143,7 @@ class Report {
     const uint64_t uptime_s = (steady_ns() - state_.started_ns) / kNsPerSecond;
     const auto now = std::chrono::system_clock::now().time_since_epoch();
     add("redis_version", kRedisVersion);
-    add("ashlar_version", ASHLAR_VERSION);
+    add("ashlar_version", release_name());
     add("format_version", state_.controls.format_version());
     add("newest_format_version", kNewestFormat);
     add("redis_mode", shows_cluster() ? "cluster" : "standalone");
