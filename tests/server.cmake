@@ -54,7 +54,7 @@ endif()
 # steps server-NAME-long. Pytest exits with 5 if a file has only long tests.
 file(GLOB server_tests CONFIGURE_DEPENDS server/test_*.py)
 if(NOT ASHLAR_TOOLS)
-  list(FILTER server_tests EXCLUDE REGEX "test_folder_tools|test_redis_import|test_cluster_backup|test_continuous_backup|test_backup_|test_remote|test_gateway_clients")
+  list(FILTER server_tests EXCLUDE REGEX "test_folder_tools|test_redis_import|test_cluster_backup|test_continuous_backup|test_backup_|test_remote|test_gateway_clients|test_stored_releases")
 endif()
 foreach(file IN LISTS server_tests)
   string(REGEX REPLACE ".*/test_(.*)\\.py$" "server-\\1" name ${file})
