@@ -1,7 +1,7 @@
-# CONTRIBUTING.md explains why older tools can still build the product.
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(ashlar VERSION 0.7.0 LANGUAGES CXX DESCRIPTION "An embedded key-value database engine")
 
+include(cmake/Toolchain.cmake)
 # src/base/coding.h checks the byte order.
 if(CMAKE_SIZEOF_VOID_P LESS 8)
   message(FATAL_ERROR "Ashlar needs a 64-bit target.")
@@ -51,6 +51,7 @@ endif()
 include(GNUInstallDirs)
 include(cmake/Dependencies.cmake)
 include(cmake/Compiler.cmake)
+include(cmake/Runtime.cmake)
 include(cmake/Precompile.cmake)
 include(cmake/Tests.cmake)
 include(cmake/Layers.cmake)

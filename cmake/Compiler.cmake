@@ -44,22 +44,18 @@ add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=800000>)
 add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 
 # What another compiler warns of must not end the build of whoever ships this project, or takes it
-# into his own. Of -O3 gcc 12 has warnings about std::string and std::optional where there is
-# nothing (gcc.gnu.org/bugzilla, 105329).
+# into his own.
 set(ships $<CONFIG:Release>)
 set(develops $<AND:$<BOOL:${PROJECT_IS_TOP_LEVEL}>,$<OR:$<BOOL:${ASHLAR_WERROR}>,$<NOT:${ships}>>>)
 add_library(ashlar_flags INTERFACE)
 target_compile_options(ashlar_flags INTERFACE
   -Wall -Wextra $<${develops}:-Werror> -Wshadow -Wnon-virtual-dtor
   -Woverloaded-virtual -Wcast-qual -Wimplicit-fallthrough
-  $<$<AND:$<BOOL:${PROJECT_IS_TOP_LEVEL}>,$<NOT:${ships}>>:-fno-omit-frame-pointer>
-  $<$<AND:${ships},$<CXX_COMPILER_ID:GNU>>:-Wno-maybe-uninitialized;-Wno-restrict>)
+  $<$<AND:$<BOOL:${PROJECT_IS_TOP_LEVEL}>,$<NOT:${ships}>>:-fno-omit-frame-pointer>)
 # Clang checks the GUARDED_BY annotations. Naming the warning keeps it an error in the sanitizer
 # builds, whose -Wno-error would otherwise cover it.
 target_compile_options(ashlar_flags INTERFACE
   $<$<AND:${develops},$<CXX_COMPILER_ID:Clang>>:-Wthread-safety;-Werror=thread-safety>)
-# Clang reports a deprecated call inside std::stable_sort of libstdc++ 12. g++ keeps the warning.
-target_compile_options(ashlar_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)
 if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # It takes a file that is compiled with others for a header, and the others' names for its own.
   target_compile_options(ashlar_flags INTERFACE -Wno-subobject-linkage -Wno-shadow)

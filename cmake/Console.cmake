@@ -8,13 +8,15 @@ block()
   set(generated ${PROJECT_BINARY_DIR}/console/assets.cc)
   set(embed ${CMAKE_CURRENT_LIST_DIR}/EmbedConsole.cmake)
 
-  find_program(ASHLAR_NODE_PROGRAM node)
+  if(ASHLAR_CONSOLE)
+    ashlar_find_node()
+  endif()
   find_program(ASHLAR_NPM_PROGRAM npm)
   set(problem "")
   if(NOT ASHLAR_CONSOLE)
     set(problem "ASHLAR_CONSOLE is OFF.")
   elseif(NOT ASHLAR_NODE_PROGRAM OR NOT ASHLAR_NPM_PROGRAM)
-    set(problem "it needs Node.js 18 or later, and npm: apt-get install nodejs npm")
+    set(problem "it needs Node.js 26 or later, and npm.")
   else()
     # Installing now turns a missing network into this warning instead of a failed build.
     execute_process(COMMAND ${PROJECT_SOURCE_DIR}/scripts/node_packages --optional ${source}

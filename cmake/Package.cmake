@@ -39,11 +39,6 @@ function(ashlar_package component name section summary text)
     "indexes and queries. It runs inside a program or as a server.\n\n${text}")
   set(${prefix}_DESCRIPTION "${description}" PARENT_SCOPE)
   set(CPACK_ASHLAR_${upper}_BUNDLES ${engine_bundles} ${PACKAGE_BUNDLES} PARENT_SCOPE)
-  # Before 0.2.0, the package ashlar held all files.
-  if(NOT name STREQUAL "ashlar")
-    set(${prefix}_PACKAGE_BREAKS "ashlar (<< 0.2.0)" PARENT_SCOPE)
-    set(${prefix}_PACKAGE_REPLACES "ashlar (<< 0.2.0)" PARENT_SCOPE)
-  endif()
 endfunction()
 
 set(debian ${PROJECT_SOURCE_DIR}/dist/debian)
@@ -65,7 +60,8 @@ ashlar_package(development libashlar-dev libdevel "development files"
 for CMake and pkg-config.")
 string(JOIN ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
   "${library_package} (= ${PROJECT_VERSION})" libisal-dev libxxhash-dev liblz4-dev libzstd-dev
-  libsnappy-dev libsimdjson-dev libre2-dev libicu-dev nlohmann-json3-dev "pkgconf | pkg-config")
+  libsnappy-dev libsimdjson-dev libre2-dev libicu-dev libmd-dev libtommath-dev nlohmann-json3-dev
+  "pkgconf | pkg-config")
 
 ashlar_package(program ashlar database "command-line program"
   "This package contains the ashlar program: a shell, queries, import and export,
@@ -97,17 +93,11 @@ include(CPack)
 
 if(ASHLAR_TESTS AND ASHLAR_HAS_BRIDGE AND TARGET ashlar_python AND TARGET ashlar_node
     AND NOT ASHLAR_SANITIZE)
-  # A bare system lacks a newer compiler's libstdc++, so these tests pack a build of their own.
-  set(packed ${PROJECT_BINARY_DIR}/system)
-  add_test(NAME system_build WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} COMMAND sh -c
-    [["$0" --preset system -B "$1" && "$0" --build "$1" --parallel "$(cmake/build_jobs 1500)"]]
-    ${CMAKE_COMMAND} ${packed})
-  set_tests_properties(system_build PROPERTIES TIMEOUT 3000 LABELS long FIXTURES_SETUP packed)
-  add_test(NAME packages COMMAND ${PROJECT_SOURCE_DIR}/scripts/packages_test ${packed}
+  add_test(NAME packages COMMAND ${PROJECT_SOURCE_DIR}/scripts/packages_test ${PROJECT_BINARY_DIR}
     ${PROJECT_BINARY_DIR}/packages-test)
-  add_test(NAME portable COMMAND ${PROJECT_SOURCE_DIR}/tests/portable/run ${packed}
+  add_test(NAME portable COMMAND ${PROJECT_SOURCE_DIR}/tests/portable/run ${PROJECT_BINARY_DIR}
     ${PROJECT_BINARY_DIR}/portable-test)
   # The lock is for `npm pack`, which writes into the source tree.
   set_tests_properties(packages portable PROPERTIES TIMEOUT 5400 LABELS long SKIP_RETURN_CODE 77
-    RESOURCE_LOCK npm_pack FIXTURES_REQUIRED packed)
+    RESOURCE_LOCK npm_pack)
 endif()

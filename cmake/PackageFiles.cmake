@@ -2,7 +2,7 @@
 if(NOT CPACK_GENERATOR STREQUAL "DEB")
   return()
 endif()
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 set(dist ${CPACK_ASHLAR_SOURCES}/dist)
 
 function(run)

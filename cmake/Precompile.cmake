@@ -7,12 +7,6 @@ set(ASHLAR_PRECOMPILED_HEADERS <algorithm> <array> <atomic> <chrono> <condition_
   <shared_mutex> <span> <string> <string_view> <thread> <unordered_map> <utility>
   <variant> <vector> <charconv> <cmath> <cstring> <ranges> <set> <unordered_set>)
 
-# With them GCC 12 takes the standard library's own lines for ours, and warns of strings.
-if(ASHLAR_PRECOMPILE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  target_compile_options(ashlar_flags INTERFACE
-    -Wno-array-bounds -Wno-restrict -Wno-stringop-overflow -Wno-stringop-overread)
-endif()
-
 # ashlar_precompile(TARGET [OPTION]): the first library and the first test that ask for it compile the
 # headers, with position-independent code of their kind; all others use what those made. Each
 # optimisation OPTION needs a copy of its own.

@@ -12,6 +12,7 @@ set_target_properties(ashlar_shared PROPERTIES OUTPUT_NAME ashlar EXPORT_NAME sh
 target_include_directories(ashlar_shared INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
 target_compile_features(ashlar_shared INTERFACE cxx_std_23)
 target_link_libraries(ashlar_shared PRIVATE ${ASHLAR_SYSTEM_LIBRARIES})
+target_sources(ashlar_shared PRIVATE $<$<CXX_COMPILER_ID:GNU>:${CMAKE_CURRENT_LIST_DIR}/shared_runtime.cc>)
 # nodelete: background threads and thread_local destructors may run after dlclose().
 target_link_options(ashlar_shared PRIVATE "LINKER:--version-script=${exports}" LINKER:-z,nodelete
   LINKER:-Bsymbolic-functions LINKER:--gc-sections LINKER:--as-needed)

@@ -12,6 +12,7 @@ add_executable(quickstart quickstart.cc console.cc crash_demo.cc package_loader.
 add_dependencies(quickstart ashlar_api)
 target_link_libraries(quickstart PRIVATE $<TARGET_FILE:ashlar_api> ashlar_query ashlar_test_flags
   debian_index nlohmann_json::nlohmann_json)
+ashlar_carry_runtime(quickstart)
 
 if(ASHLAR_TESTS)
   add_executable(debian_index_test debian_index_test.cc)

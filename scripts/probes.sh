@@ -1,35 +1,6 @@
 # shellcheck shell=bash
 # Finds out what is installed without a package manager. scripts/dependencies sources it.
 
-# old_tools COMPILER CLANG GCC CMAKE NODE: prints a line for each tool that is installed, but older
-# than the given version.
-old_tools() {
-  local clang gcc version
-  # shellcheck disable=SC2086  # CXX may have several words
-  read -r clang gcc < <($1 -E -P -x c++ - <<<'__clang_major__ __GNUC__' 2>/dev/null | grep .) || true
-  if [[ $clang =~ ^[0-9]+$ ]]; then
-    ((clang >= $2)) || echo "$1 is Clang $clang, which is too old; set CXX to Clang 22 or g++ $3 or later."
-  elif [[ $gcc =~ ^[0-9]+$ ]]; then
-    ((gcc >= $3)) || echo "$1 is g++ $gcc, which is too old; set CXX to g++ $3 or later."
-  fi
-  if [[ $(node --version 2>/dev/null) =~ ^v([0-9]+) ]] && ((BASH_REMATCH[1] < $5)); then
-    echo "Node.js ${BASH_REMATCH[1]} is too old; put $5 or later on PATH."
-  fi
-  version=$(cmake --version 2>/dev/null | sed -n 's/^cmake.* version //p') || return 0
-  printf '%s\n' "$4" "$version" | sort -CV ||
-    echo "CMake $version is too old; put $4 or later on PATH."
-}
-
-# Prints the preset with which to build packages. They must load with the system's libstdc++, so a
-# newer compiler on PATH is used only if CXX names it.
-package_preset() {
-  if [[ -z ${CXX-} && -x /usr/bin/c++ && ! $(command -v c++) -ef /usr/bin/c++ ]]; then
-    echo system
-  else
-    echo release
-  fi
-}
-
 IFS=: read -ra prefixes <<<"${CMAKE_PREFIX_PATH-}"
 
 has_program() { command -v "$1" >/dev/null; }
@@ -62,11 +33,10 @@ python_runs() {
 # has_counterpart PACKAGE: whether the contents of that Debian package are installed. It checks what
 # the build, the demos and the short suite need, and succeeds for any other package.
 has_counterpart() {
-  local name=${1%-dev} compiler=${CXX:-c++}
+  local name=${1%-dev}
   case $1 in
-    g++) has_program "${compiler%% *}" ;;
     binutils) has_program "${AR:-ar}" ;;
-    cmake | pkg-config | redis-server) has_program "$1" ;;
+    pkg-config | redis-server) has_program "$1" ;;
     ninja-build) has_program ninja || has_program ninja-build ;;
     redis-tools) has_program redis-cli ;;
     golang-go) has_program go ;;

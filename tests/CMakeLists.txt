@@ -17,7 +17,7 @@ add_library(ashlar_test_support STATIC
   support/write_script.cc)
 target_include_directories(ashlar_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(ashlar_test_support PUBLIC ashlar_api GTest::gtest PRIVATE ashlar_test_flags)
-# In the other builds it is optimised less than the library, whose precompiled header g++ 14 refuses.
+# In the other builds it is optimised less than the library, whose precompiled header g++ refuses.
 if(CMAKE_BUILD_TYPE STREQUAL "Debug")
   ashlar_precompile(ashlar_test_support)
 endif()

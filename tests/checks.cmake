@@ -15,13 +15,17 @@ if(NOT ASHLAR_SANITIZE AND NOT ASHLAR_FUZZ)
   add_test(NAME subproject COMMAND ${CMAKE_CURRENT_LIST_DIR}/subproject_test ${PROJECT_SOURCE_DIR}
     ${PROJECT_BINARY_DIR}/subproject-test)
   set_tests_properties(subproject PROPERTIES TIMEOUT 300)
-  foreach(consumer clang14 cmake322 subdirectory plugin modules without-icu tsan libcxx musl)
+  foreach(consumer subdirectory plugin modules without-icu tsan libcxx)
     add_test(NAME consumer-${consumer} COMMAND ${PROJECT_SOURCE_DIR}/scripts/consumers
       ${PROJECT_BINARY_DIR} ${consumer})
     set_tests_properties(consumer-${consumer} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77)
   endforeach()
-  set_tests_properties(consumer-without-icu consumer-tsan consumer-libcxx consumer-musl
+  set_tests_properties(consumer-without-icu consumer-tsan consumer-libcxx
     PROPERTIES TIMEOUT 3000 LABELS long COST 100)
+  set(installed ashlar_shared ashlar_program ashlar_server_program ashlar_python ashlar_node)
+  list(TRANSFORM installed REPLACE ".+" "$<$<TARGET_EXISTS:\\0>:$<TARGET_FILE:\\0>>")
+  add_test(NAME runtime COMMAND ${CMAKE_CURRENT_LIST_DIR}/runtime_test "${installed}"
+    COMMAND_EXPAND_LISTS)
   add_test(NAME linux_calls COMMAND ${CMAKE_CURRENT_LIST_DIR}/linux_calls_test ${PROJECT_SOURCE_DIR})
 endif()
 

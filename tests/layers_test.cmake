@@ -9,7 +9,7 @@
 #    before the first round, and only a race would show it.
 # 4. Inside a layer, a file that is not a test includes only its own folder and the folders below.
 # 5. Nothing uses LazyRE2. On newer systems it inlines calls to Abseil, which Ashlar does not link.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 set(problems "")
 
 # forbid(PATTERN COMPLAINT FILE…): each of the files with such a line is a problem.

@@ -47,6 +47,7 @@ set_target_properties(ashlar_tools PROPERTIES OPTIMIZE_DEPENDENCIES ON)
 add_executable(ashlar_program main.cc)
 set_target_properties(ashlar_program PROPERTIES OUTPUT_NAME ashlar)
 target_link_libraries(ashlar_program PRIVATE ashlar_tools ashlar_flags)
+ashlar_carry_runtime(ashlar_program)
 
 if(ASHLAR_INSTALL)
   set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME program)

@@ -1,13 +1,13 @@
 # The Node addon, ashlar.node, and its tests. It uses only Node-API, so one binary serves every Node
-# version from 18 on.
-find_program(ASHLAR_NODE_PROGRAM node)
+# version from 26 on.
+ashlar_find_node()
 if(ASHLAR_NODE_PROGRAM)
   file(REAL_PATH ${ASHLAR_NODE_PROGRAM} node_program)
   cmake_path(GET node_program PARENT_PATH node_folder)
   find_path(ASHLAR_NODE_INCLUDE node_api.h HINTS ${node_folder}/../include PATH_SUFFIXES node)
 endif()
 if(NOT ASHLAR_NODE_INCLUDE)
-  set(problem "The Node binding needs Node and its headers: apt-get install nodejs npm libnode-dev")
+  set(problem "The Node binding needs Node.js 26 or later, with its headers")
   # The option is on by default only in a build with tests.
   if(NOT ASHLAR_TESTS)
     message(FATAL_ERROR "${problem}")
@@ -28,6 +28,7 @@ target_link_libraries(ashlar_node PRIVATE ashlar ashlar_flags)
 # The engine's symbols stay private. The addon stays loaded after the worker thread that loaded it,
 # because pool threads still have its thread_local objects.
 target_link_options(ashlar_node PRIVATE LINKER:--exclude-libs,ALL LINKER:-z,nodelete)
+ashlar_carry_runtime(ashlar_node)
 
 if(NOT ASHLAR_TESTS)
   return()

@@ -25,23 +25,17 @@ function succeeds(program, args, input) {
 // Returns the Debian packages that a build needs and this machine lacks.
 function missingPackages() {
   const compiler = process.env.CXX || "c++";
-  const nodeHeaders = path.resolve(process.execPath, "../../include/node");
   const hasProgram = (program) => succeeds(program, ["--version"]);
   const hasHeader = (header) =>
-    succeeds("sh", ["-c", `${compiler} -I"$0" -I/usr/include/node -E -x c++ -`, nodeHeaders],
-      `#if !__has_include(<${header}>)\n#error\n#endif\n`);
+    succeeds("sh", ["-c", `${compiler} -E -x c++ -`], `#include <${header}>\n`);
   const present = {
-    "g++": succeeds("sh", ["-c", `${compiler} --version`]),
-    "cmake": hasProgram("cmake"),
     "ninja-build": hasProgram("ninja") || hasProgram("make"),
     "pkg-config": hasProgram("pkg-config"),
-    "tao-pegtl-dev": hasHeader("tao/pegtl.hpp"),
+    "tao-pegtl-dev": hasHeader("tao/pegtl/version.hpp"),
   };
   for (const [module, name] of Object.entries(LIBRARIES)) {
     present[name] = succeeds("pkg-config", ["--exists", module]);
   }
-  // Other distributions of Node have their headers beside the program.
-  if (!fs.existsSync(`${nodeHeaders}/node_api.h`)) present["libnode-dev"] = hasHeader("node_api.h");
   return Object.keys(present).filter((name) => !present[name]);
 }
 
@@ -53,7 +47,13 @@ function cmake(...args) {
   }
 }
 
+function requireTools(...tools) {
+  const script = path.join(ROOT, "cmake/check_tools");
+  if (spawnSync("sh", [script, ...tools], { stdio: "inherit" }).status !== 0) process.exit(1);
+}
+
 function compile() {
+  requireTools("c++", "cmake");
   const missing = missingPackages();
   if (missing.length > 0) fail(`system packages are missing. ${installLine(missing)}`);
   const jobs = process.env.ASHLAR_JOBS ||
@@ -77,6 +77,7 @@ function copyLibraries(addon) {
 }
 
 function main() {
+  requireTools("node");
   const loads = () => succeeds(process.execPath, ["-e", "require(process.argv[1])", PREBUILT]);
   if (process.argv.includes("--if-needed") && loads()) return;
   const addon = process.env.ASHLAR_NODE_ADDON || compile();

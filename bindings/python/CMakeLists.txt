@@ -33,8 +33,6 @@ else()
   Python3_add_library(ashlar_python MODULE ${sources})
   set_target_properties(ashlar_python PROPERTIES SUFFIX .abi3.so)
   target_compile_definitions(ashlar_python PRIVATE Py_LIMITED_API=0x030b0000)
-  # Python would prefer the module that an older build left here.
-  file(REMOVE ${package}/_native.${Python3_SOABI}.so)
 endif()
 # The limited API has function calls in place of macros.
 target_compile_options(ashlar_python PRIVATE -fno-plt)
@@ -46,6 +44,7 @@ target_compile_definitions(ashlar_python PRIVATE ASHLAR_VERSION="${PROJECT_VERSI
 target_link_libraries(ashlar_python PRIVATE ashlar ashlar_flags)
 # The engine's symbols stay private, so that a libashlar.so in the same process cannot replace them.
 target_link_options(ashlar_python PRIVATE LINKER:--exclude-libs,ALL LINKER:--as-needed)
+ashlar_carry_runtime(ashlar_python)
 
 if(NOT ASHLAR_TESTS)
   return()

@@ -2,7 +2,7 @@
 #
 #   cmake -B build -D CMAKE_PREFIX_PATH=PREFIX && cmake --build build      (this file)
 #   cc -std=c99 users.c $(pkg-config --cflags --libs ashlar-shared)        (no CMake)
-cmake_minimum_required(VERSION 3.22...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(ashlar_c_example LANGUAGES C)
 
 find_package(Ashlar 0.2 REQUIRED COMPONENTS shared)

@@ -22,21 +22,9 @@ Result<int64_t> add_to_decimal(std::string_view text, int64_t delta) {
 
 std::optional<double> decimal_to_double(std::string_view text) {
   double value = 0;
-#ifdef __cpp_lib_to_chars
   const char* const end = text.data() + text.size();
   const auto [stop, error] = std::from_chars(text.data(), end, value);
   if (error != std::errc() || stop != end) return std::nullopt;
-#else  // libc++ before version 20 has from_chars() only for integers
-  if (text.empty() || text[0] == '+' || text.find_first_not_of("0123456789+-.eE") != text.npos)
-    return std::nullopt;
-  static const locale_t plain = newlocale(LC_ALL_MASK, "C", nullptr);
-  const std::string terminated(text);
-  char* stop = nullptr;
-  value = strtod_l(terminated.c_str(), &stop, plain);
-  const bool has_underflowed =
-      value == 0 && text.find_first_of("123456789") < text.find_first_of("eE");
-  if (*stop != '\0' || has_underflowed) return std::nullopt;
-#endif
   return std::isfinite(value) ? std::optional(value) : std::nullopt;
 }
 

@@ -134,8 +134,6 @@ def any_cluster(request, make_cluster):
 @pytest.mark.long
 @pytest.mark.parametrize("overlay, script, package", [
     (None, "use_ioredis_cluster.js", "ioredis"), (None, "use_node_redis_cluster.js", "redis"),
-    ("node18", "use_ioredis_cluster.js", "ioredis"),
-    ("node18", "use_node_redis_cluster.js", "redis"),
     ("valkey", "use_ioredis_cluster.js", "iovalkey"), ("valkey", "use_glide_cluster.js", "glide")])
 def test_node_clients_in_each_layout(any_cluster, node_folder, tmp_path, overlay, script, package):
     folder = copy_clients(tmp_path, overlay) if overlay else node_folder

@@ -598,12 +598,13 @@ def test_the_licences_of_the_libraries_are_served(admin):
 
 def test_a_build_without_the_console_warns_and_gets_a_page(tmp_path):
     (tmp_path / "CMakeLists.txt").write_text(f"""
-        cmake_minimum_required(VERSION 3.25)
+        cmake_minimum_required(VERSION 4.4)
         project(probe CXX)
-        set(CMAKE_CXX_STANDARD 20)
+        set(CMAKE_CXX_STANDARD 23)
         include_directories("{ROOT}/src")
         set(PROJECT_SOURCE_DIR "{ROOT}")
         add_library(ashlar_web INTERFACE)
+        include("{ROOT}/cmake/Toolchain.cmake")
         include("{ROOT}/cmake/Console.cmake")""")
     for flag in ("-DASHLAR_CONSOLE=OFF", "-DASHLAR_NPM_PROGRAM=OFF"):
         build = tmp_path / flag.strip("-").replace("=", "")
@@ -611,4 +612,4 @@ def test_a_build_without_the_console_warns_and_gets_a_page(tmp_path):
                                     capture_output=True, text=True, check=True)
         assert "built without its console" in configured.stderr
         subprocess.run(["cmake", "--build", build], capture_output=True, check=True)
-        assert "apt-get install nodejs npm" in (build / "console/assets.cc").read_text()
+        assert "install Node.js 26" in (build / "console/assets.cc").read_text()

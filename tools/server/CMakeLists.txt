@@ -22,6 +22,7 @@ list(REVERSE layers)
 list(TRANSFORM layers PREPEND ashlar_)
 target_link_libraries(ashlar_server_program PRIVATE ${layers} ashlar_web ashlar_flags
   ashlar_dep_cli11 ashlar_dep_spdlog)
+ashlar_carry_runtime(ashlar_server_program)
 if(ASHLAR_HAS_BRIDGE)
   add_dependencies(ashlar_server_program ashlar_raft_bridge)
 endif()

@@ -52,6 +52,18 @@ test("the package has the project's version", () => {
   assert.equal(require(`${ROOT}/package.json`).version, project.match(/ashlar VERSION (\S+)/)[1]);
 });
 
+test("an old tool stops the build by name", () => {
+  for (const [tool, version] of [["node", "v18.20.4"], ["cmake", "cmake version 3.25.1"]]) {
+    const bin = newFolder();
+    fs.mkdirSync(bin);
+    fs.writeFileSync(path.join(bin, tool), `#!/bin/sh\necho ${version}\n`, { mode: 0o755 });
+    const environment = { ...NO_ADDON, PATH: `${bin}:${process.env.PATH}` };
+    const build = attempt(ROOT, environment, process.execPath, "bindings/node/build.js");
+    assert.equal(build.status, 1);
+    assert.match(build.stderr, /but found (Node.js 18.20.4|CMake 3.25.1)/);
+  }
+});
+
 test("from a tarball", async (t) => {
   const sources = copySources();
   const tarball = run(sources, {}, "npm", "pack").trim().split("\n").at(-1);

@@ -1,6 +1,7 @@
 """The build backend (PEP 517): compiles the extension with CMake, and writes wheels and sdists.
 
-It needs only the standard library, so pip can use it without a package index.
+It needs only the standard library, so pip can use it without a package index. Compiling needs
+GCC 16 and CMake 4.4.
 
 `--config-settings prebuilt=FOLDER` packages the extension of that CMake build folder instead of
 compiling one. `--config-settings portable=true` adds the libraries that the extension links.
@@ -91,8 +92,6 @@ def require_system_packages(needs_tls: bool) -> None:
     libraries = runpy.run_path(str(PACKAGE / "_libraries.py"))
     compiler = os.environ.get("CXX", "c++").split()
     is_present = {
-        "g++": shutil.which(compiler[0]) is not None,
-        "cmake": shutil.which("cmake") is not None,
         "ninja-build": any(map(shutil.which, ("ninja", "make"))),
         "pkg-config": shutil.which("pkg-config") is not None,
         "python3-dev": Path(sysconfig.get_path("include"), "Python.h").exists(),
@@ -114,6 +113,8 @@ def compiler_processes() -> str:
 
 def compile_extension(needs_tls: bool) -> Path:
     """Returns the build folder."""
+    if subprocess.run(["sh", str(ROOT / "cmake/check_tools"), "c++", "cmake"]).returncode != 0:
+        sys.exit(1)
     require_system_packages(needs_tls)
     folder = ROOT / "build" / f"wheel-{wheel_tag()}"
     generator = "Ninja" if shutil.which("ninja") else "Unix Makefiles"

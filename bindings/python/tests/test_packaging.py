@@ -72,16 +72,12 @@ def test_the_wheel_runs_the_readmes_example(wheel, tmp_path):
 def test_only_a_wheel_that_carries_its_libraries_claims_manylinux(wheel, tmp_path):
     portable = build_wheel(tmp_path, "--config-settings", "portable=true")
     assert "-cp311-abi3-linux_" in wheel.name and "-cp311-abi3-manylinux_2_" in portable.name
-    # A compiler with its own, newer libstdc++ gives a tag that pip rightly refuses here.
-    if not re.search(r"libstdc\+\+\S* => (/usr)?/lib/", run("ldd", ashlar._native.__file__)):
-        renamed = re.sub(r"manylinux_2_\d+", "linux", portable.name)
-        portable = portable.rename(portable.with_name(renamed))
     check_example(install(portable, tmp_path), tmp_path)
     [extension] = tmp_path.glob("venv/lib/*/site-packages/ashlar/_native.abi3.so")
     from_system = {name for name, file in re.findall(r"(\S+)\.so\S* => (.*)", run("ldd", extension))
                    if "/ashlar/bundled/" not in file}
     assert from_system <= {"libc", "libm", "libstdc++", "libgcc_s", "libpthread", "libdl"}
-    for library in "isal", "lz4", "zstd", "snappy", "simdjson", "re2", "icu", "xxhash-dev":
+    for library in "isal lz4 zstd snappy simdjson re2 icu md tommath xxhash-dev".split():
         [licence] = extension.parent.glob(f"bundled/licenses/lib{library}*")
         assert "Copyright" in licence.read_text("utf-8")
 
@@ -115,14 +111,20 @@ def test_a_library_missing_at_build_gives_the_install_line(tmp_path):
     assert "    sudo apt-get install libsnappy-dev libre2-dev\n" in result.stderr
 
 
+def test_an_old_tool_stops_the_build_by_name(tmp_path):
+    (tmp_path / "cmake").write_text("#!/bin/sh\necho cmake version 3.25.1\n")
+    (tmp_path / "cmake").chmod(0o755)
+    result = call_backend("build_wheel", tmp_path, PATH=f"{tmp_path}:{os.environ['PATH']}")
+    assert result.returncode == 1
+    assert "needs CMake 4.4 or later, but found CMake 3.25.1" in result.stderr
+
+
 def test_the_install_lines_name_every_package():
     page = (ROOT / "docs/guides/INSTALL.md").read_text()
     section = page.split("\n## Python and Node packages\n")[1].split("\n## ")[0]
     lines = "".join(re.findall(r"^    (.*\n)", section, re.MULTILINE)).replace("\\\n", "")
-    common = {"g++", "cmake", "ninja-build", "pkg-config", "tao-pegtl-dev", "libssl-dev",
-              *LIBRARIES.values()}
-    for command, own in (("python3 -m venv", {"python3-dev", "python3-venv"}),
-                         ("npm pack", {"nodejs", "npm", "libnode-dev"})):
+    common = {"ninja-build", "pkg-config", "tao-pegtl-dev", "libssl-dev", *LIBRARIES.values()}
+    for command, own in (("python3 -m venv", {"python3-dev", "python3-venv"}), ("npm pack", set())):
         earlier = re.findall(r"^apt-get install (.*)", lines[:lines.index(command)], re.MULTILINE)
         assert common | own <= set(" ".join(earlier).split())
     assert "pip install" in lines and "npm install" in lines

@@ -1,15 +1,10 @@
 // What the scripts share. Each runs as `node SCRIPT PORT [PROTOCOL]`, and prints "passed" last.
 import assert from "node:assert/strict";
-import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 
 export const address = { host: "127.0.0.1", port: Number(process.argv[2]) };
 export const protocol = Number(process.argv[3] ?? 3);
 assert.ok(address.port > 0, "the first argument must be the server's port");
-
-// The long suite also runs the earlier releases in node18/package.json.
-export const majorVersionOf = (name) =>
-  parseInt(createRequire(import.meta.url)(`${name}/package.json`).version);
 
 // For "error" events, which clients would otherwise log or retry.
 export function crash(error) {

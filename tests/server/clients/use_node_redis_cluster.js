@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import { createCluster } from "redis";
 import {
-  address, keys, majorVersionOf, password, patient, protocol, runSteps, waitUntil,
-  writeAcrossFailover,
+  address, keys, password, patient, protocol, runSteps, waitUntil, writeAcrossFailover,
 } from "./support.js";
 
 // The client asks only these and the masters for the slots, and the only master may be killed.
@@ -19,12 +18,6 @@ async function connect(options = {}) {
 const cluster = await connect();
 const reader = await connect({ useReplicas: true });
 
-// Version 6 sends a command without keys to every master. With version 5 the application does.
-async function onMasters(client, run) {
-  if (majorVersionOf("redis") >= 6) return [await run(client)];
-  return Promise.all(client.masters.map(async (master) => run(await client.nodeClient(master))));
-}
-
 async function scanAll(client) {
   const scanned = [];
   let cursor = "0";
@@ -37,17 +30,16 @@ async function scanAll(client) {
 }
 
 async function reachesEveryShard() {
-  await onMasters(cluster, (client) => client.flushAll());
+  await cluster.flushAll();
   await Promise.all(keys.map((key) => cluster.set(key, key)));
   assert.deepEqual(await Promise.all(keys.map((key) => cluster.get(key))), keys);
 }
 
 async function findsEachKeyOnOneMaster() {
   for (const each of [cluster, reader]) {
-    const sizes = await onMasters(each, (client) => client.dbSize());
-    assert.equal(sizes.reduce((sum, size) => sum + size), keys.length);
-    for (const list of [(client) => client.keys("*"), scanAll]) {
-      assert.deepEqual((await onMasters(each, list)).flat().sort(), [...keys].sort());
+    assert.equal(await each.dbSize(), keys.length);
+    for (const listed of [await each.keys("*"), await scanAll(each)]) {
+      assert.deepEqual(listed.sort(), [...keys].sort());
     }
   }
 }
@@ -73,25 +65,8 @@ async function receivesMessages() {
   assert.deepEqual(received.sort(), ["one", "two"]);
 }
 
-// Version 5 reads the slots again only after MOVED, which a dead node never sends.
-function reconnectingAfterErrors() {
-  const defaults = { password, disableOfflineQueue: true, socket: { reconnectStrategy: false } };
-  let client;
-  const method = (name) => async (...words) => {
-    try {
-      client ??= await connect({ defaults, minimizeConnections: true });
-      return await client[name](...words);
-    } catch (error) {
-      client = undefined;
-      throw error;
-    }
-  };
-  return { get: method("get"), set: method("set") };
-}
-
 async function outlastsAFailover() {
-  const client = majorVersionOf("redis") >= 6 ? cluster : reconnectingAfterErrors();
-  await writeAcrossFailover(client, cluster.slots[0].master.port);
+  await writeAcrossFailover(cluster, cluster.slots[0].master.port);
 }
 
 const steps = [reachesEveryShard, findsEachKeyOnOneMaster, runsTransactionsAndScripts,
