@@ -173,18 +173,9 @@ def test_export_names_exactly_the_fields_that_an_import_would_change(ashlar):
         assert (f'"{name}"' in message) == has_changed, name
 
 
-def test_the_key_value_layout_is_the_csv_of_the_first_release(ashlar):
-    fill(ashlar, {"a": {"t": "=1; 2 "}, "b": "-x"})
-    ashlar.environment["ASHLAR_CSV_LAYOUT"] = "key-value"
-    for query, text in {"find": 'key,value\na,"{""t"":""=1; 2 ""}"\nb,-x\n',
-                        "find a select t": "key,t\na,=1; 2 \n", "find --keys": "key\na\nb\n",
-                        "distinct a t": "t\n=1; 2 \n",
-                        "group a by t": "t,count\n=1; 2 ,1\n"}.items():
-        assert ashlar(*query.split(), "--format", "csv").out == text.replace("\n", "\r\n")
-    ashlar.environment["ASHLAR_CSV_LAYOUT"] = "fields"
+def test_a_query_guards_formulas_and_quotes_padded_cells(ashlar):
+    fill(ashlar, {"a": {"t": "=1; 2 "}})
     assert ashlar("find", "a", "--format", "csv").out == "key,t\r\na,\"'=1; 2 \"\r\n"
-    ashlar.environment["ASHLAR_CSV_LAYOUT"] = "wide"
-    assert "fields or key-value" in ashlar("find", "--format", "csv", code=2).err
 
 
 def test_a_limit_on_the_temporary_file_is_an_io_error(ashlar):

@@ -205,3 +205,8 @@ def test_unmarked_utf16_that_is_not_recognised_is_named(ashlar):
     assert "--encoding utf-16be" in refused(ashlar, content)
     load(ashlar, content, "--encoding", "utf-16be")
     assert stored(ashlar) == {"1": {"名前": "x", "id": 1}}
+
+
+def test_a_header_may_name_its_columns_by_dates(ashlar):
+    load(ashlar, "id,2024-01-01,2024-01-02\nE1,09:00,10:00\nE2,08:30,09:00\n")
+    assert stored(ashlar)["E2"]["2024-01-01"] == "08:30"

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <cstdlib>
 #include <filesystem>
 
 #include "base/try.h"
@@ -43,15 +42,6 @@ Result<RowFormat> destination_format(const Output& out, const Arguments& argumen
                     path, ending));
   }
   return RowFormat::kLines;
-}
-
-Result<bool> wants_key_value_layout() {
-  const char* const variable = std::getenv("ASHLAR_CSV_LAYOUT");
-  const std::string_view layout = variable != nullptr ? variable : "";
-  if (layout.empty() || layout == "fields") return false;
-  if (layout == "key-value") return true;
-  return Status::invalid_argument(
-      fmt::format("ASHLAR_CSV_LAYOUT is fields or key-value, not '{}'", layout));
 }
 
 Result<std::unique_ptr<OutputFile>> open_destination(const Session& session,

@@ -20,9 +20,6 @@ inline constexpr CommandOption kNoGuardOption = {
 Result<RowFormat> destination_format(const Output& out, const Arguments& arguments,
                                      const std::string& path);
 
-// Whether ASHLAR_CSV_LAYOUT is key-value. kInvalidArgument for an unknown layout.
-Result<bool> wants_key_value_layout();
-
 // "-" is standard output. It is compressed with --gzip or the ending .gz. Errors are those of
 // OutputFile::open(), and kInvalidArgument for gzip on a terminal.
 Result<std::unique_ptr<OutputFile>> open_destination(const Session& session,

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 
 #include "base/try.h"
 #include "remote/settings.h"
@@ -122,13 +121,6 @@ Status read_source_tls(const Arguments& arguments, migrate::RedisSource::Options
 
 }  // namespace
 
-Result<bool> wants_rules_of_0_2() {
-  const char* const variable = std::getenv("ASHLAR_COMPAT");
-  const std::string_view release = variable == nullptr ? "" : variable;
-  if (release.empty() || release == "0.2" || release == "0.3") return release == "0.2";
-  return wrong_import_option("ASHLAR_COMPAT", "0.2 or 0.3", release);
-}
-
 std::vector<CommandOption> import_options() {
   return {{"--key", "FIELDS", "make each key of these fields, as id,year (_id, id or key)"},
           {"--prefix", "TEXT", "put TEXT before each key"},
@@ -180,9 +172,7 @@ Result<SourceOptions> read_source_options(const Arguments& arguments) {
   ASHLAR_TRY(check_source_kind(arguments, false));
   SourceOptions options;
   options.encoding = arguments.value("--encoding");
-  ASHLAR_TRY_ASSIGN(options.guesses_as_0_2, wants_rules_of_0_2());
-  options.key_field =
-      options.guesses_as_0_2 ? std::string(arguments.value("--key")) : arguments.list("--key");
+  options.key_field = arguments.list("--key");
   options.key_prefix = arguments.value("--prefix");
   options.numbers_keys = arguments.has("--number");
   options.has_integer_keys = arguments.has("--integer-keys");

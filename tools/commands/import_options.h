@@ -11,9 +11,6 @@ namespace ashlar::tools {
 
 std::vector<CommandOption> import_options();
 
-// Whether ASHLAR_COMPAT is 0.2. kInvalidArgument for an unknown release.
-Result<bool> wants_rules_of_0_2();
-
 // kInvalidArgument for a wrong value, or for options that exclude each other.
 Result<SourceOptions> read_source_options(const Arguments& arguments);
 // For a URL in place of the file. The callbacks are left empty.

@@ -60,9 +60,6 @@ class RowListing {
 
   template <typename Range, typename PrintRow>
   Outcome print(const Range& rows, RowFormat format, RowShape shape, PrintRow&& print_row) {
-    if (format == RowFormat::kCsv || format == RowFormat::kTsv) {
-      ASHLAR_TRY_ASSIGN(shape.has_key_value_layout, wants_key_value_layout());
-    }
     std::unique_ptr<OutputFile> file;
     if (const std::string path = output_path(arguments_); path != "-" || arguments_.has("--gzip")) {
       // Asked before there is a file to remove.

@@ -106,7 +106,6 @@ Result<ImportOptions> read_import_options(const Session& session, const Argument
   ASHLAR_TRY_ASSIGN(options.batch_entries, arguments.count("--batch", options.batch_entries));
   if (options.batch_entries == 0) return Status::invalid_argument("--batch must be at least 1");
   options.skip_bad = arguments.has("--skip-bad");
-  ASHLAR_TRY_ASSIGN(options.numbers_from_one, wants_rules_of_0_2());
   options.check_only = arguments.has("--check");
   options.syncs = session.options().durability == Durability::kDisk;
   options.in_transaction = session.in_transaction();

@@ -10,6 +10,8 @@ namespace ashlar::tools {
 namespace {
 
 constexpr std::size_t kFewestTelephoneDigits = 7;
+// A double holds every integer of so many digits.
+constexpr std::size_t kExactDigits = 15;
 
 bool names_code(std::string_view name, std::size_t digits) {
   std::string letters;

@@ -12,9 +12,6 @@ namespace ashlar::tools {
 // Telephone numbers, postal codes and long ids are text. Threads: one.
 class CodeSurvey {
  public:
-  // A double holds every integer of so many digits.
-  static constexpr std::size_t kExactDigits = 15;
-
   enum class Verdict : unsigned char {
     kQuantities,
     kCodes,

@@ -60,20 +60,13 @@ void ColumnSurvey::Reading::add(const std::optional<CellNumber>& number, std::st
   resembles_code = resembles_code || number->group_mark == "." || number->group_mark == " ";
 }
 
-std::optional<CellNumber> ColumnSurvey::read_number(std::string_view cell,
-                                                    char decimal_mark) const {
-  const auto number = read_cell_number(cell, decimal_mark, is_numeric_);
-  if (!number || !needs_plain_numbers_) return number;
-  const bool is_long = number->fraction.empty() && number->digits > CodeSurvey::kExactDigits;
-  return number->has_plus || is_long ? std::nullopt : number;
-}
-
 void ColumnSurvey::add(std::string_view cell, uint64_t line) {
   if (is_plainly_text_) return;
-  if (!needs_plain_numbers_ && is_missing_marker(cell)) return remember(cell, line, &marker_);
+  if (is_missing_marker(cell)) return remember(cell, line, &marker_);
   ++cells_;
-  const auto with_point = read_number(cell, '.');
-  const auto with_comma = is_all_digits(cell) ? with_point : read_number(cell, ',');
+  const auto with_point = read_cell_number(cell, '.', is_numeric_);
+  const auto with_comma =
+      is_all_digits(cell) ? with_point : read_cell_number(cell, ',', is_numeric_);
   point_.add(with_point, cell, line);
   comma_.add(with_comma, cell, line);
   const auto& number = with_point ? with_point : with_comma;

@@ -41,14 +41,9 @@ bool is_missing_marker(std::string_view cell);
 // Threads: one.
 class ColumnSurvey {
  public:
-  enum class Numbers : unsigned char {
-    kPlain,  // NA, a plus sign or an integer of over 15 digits makes the column text
-    kAll,    // the user has said that the column holds numbers
-  };
-
   ColumnSurvey() = default;
-  explicit ColumnSurvey(Numbers numbers)
-      : is_numeric_(numbers == Numbers::kAll), needs_plain_numbers_(numbers == Numbers::kPlain) {}
+  // `is_numeric`: the user has said that the column holds numbers.
+  explicit ColumnSurvey(bool is_numeric) : is_numeric_(is_numeric) {}
 
   // `cell` is not empty.
   void add(std::string_view cell, uint64_t line);
@@ -85,7 +80,6 @@ class ColumnSurvey {
     bool resembles_code = false;  // grouped like 192.168.100.200 or 415 555 012
   };
 
-  std::optional<CellNumber> read_number(std::string_view cell, char decimal_mark) const;
   void add_other(std::string_view cell, uint64_t line);
   ColumnType number_type(const DecimalHints& hints) const;
   ColumnType settle_ambiguity(const DecimalHints& hints) const;
@@ -94,7 +88,6 @@ class ColumnSurvey {
   std::string doubt_about_marks(ColumnType type, const DecimalHints& hints) const;
 
   bool is_numeric_ = false;
-  bool needs_plain_numbers_ = false;
   uint64_t cells_ = 0;  // without the markers
   uint64_t numbers_ = 0;
   uint64_t booleans_ = 0;

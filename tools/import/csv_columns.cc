@@ -40,12 +40,9 @@ bool needs_brackets(std::string_view name) {
 
 CsvColumns::CsvColumns(const CsvLayout& layout, const SourceOptions& options, const OnNote& on_note)
     : layout_(layout), options_(options), on_note_(on_note), columns_(layout.header.size()) {
-  if (options.guesses_as_0_2) {
-    for (Column& column : columns_) column.survey = ColumnSurvey(ColumnSurvey::Numbers::kPlain);
-  }
   for (const std::string& name : options.numeric_columns) {
     if (const auto found = find_name(layout.header, name)) {
-      columns_[*found].survey = ColumnSurvey(ColumnSurvey::Numbers::kAll);
+      columns_[*found].survey = ColumnSurvey(/*is_numeric=*/true);
     }
   }
 }
@@ -87,7 +84,7 @@ void CsvColumns::survey(const CsvRow& row) {
     column.survey.add(cell, row.line);
     if (!row.is_quoted[at]) {
       column.has_bare_cell = column.has_bare_cell || !is_missing_marker(cell);
-    } else if (!column.has_needless_quotes && !options_.guesses_as_0_2) {
+    } else if (!column.has_needless_quotes) {
       column.has_needless_quotes = cell.find_first_of(",;|\t\"\r\n ") == std::string_view::npos;
     }
     if (cell[0] == '\'' && text_of(cell).size() < cell.size()) ++guarded_cells_;
@@ -154,7 +151,7 @@ Result<std::vector<bool>> CsvColumns::find_text_columns() const {
 
 Status CsvColumns::choose_types(const TextInput& input, bool has_exported_keys) {
   choose_names();
-  if (has_exported_keys && !options_.guesses_as_0_2) restore_key_field();
+  if (has_exported_keys) restore_key_field();
   ASHLAR_TRY_ASSIGN(const std::vector<bool> is_text, find_text_columns());
   DecimalHints hints = {.given = options_.decimal_mark, .delimiter = layout_.delimiter};
   for (std::size_t at = 0; at < columns_.size(); ++at) {

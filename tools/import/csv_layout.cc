@@ -294,8 +294,7 @@ Status check_header(const SampleRow& header, const Resemblance& resemblance, con
     }
   }
   if (options.header_line != 0 || header.names_key) return {};
-  const bool resembles_data = resemblance.is_data() && !options.guesses_as_0_2;
-  if (std::ranges::none_of(header.cells, looks_like_data) && !resembles_data) return {};
+  if (std::ranges::none_of(header.cells, looks_like_data) && !resemblance.is_data()) return {};
   return input.error_at(
       header.line,
       "the row looks like data, not like a CSV header; name the columns with --columns "
@@ -374,7 +373,7 @@ Status choose_key(const TableSample& sample, const TextInput& input, const Sourc
   const bool doubts_header = has_later && options.header_line == 0 &&
                              options.column_names.empty() &&
                              later->line <= layout->header_line + kMostWideTitleRows;
-  if (options.key_field.empty() && !doubts_header && !options.guesses_as_0_2) {
+  if (options.key_field.empty() && !doubts_header) {
     on_note(numbering_note(layout->header, "column"));
     return {};
   }
@@ -395,7 +394,7 @@ Result<CsvLayout> find_csv_layout(TextInput& input, const SourceOptions& options
   }
   TableSample sample = best_sample(buffer, options);
   for (SampleRow& row : sample.rows) {
-    if (row.names_key && options.key_field.empty() && !options.guesses_as_0_2)
+    if (row.names_key && options.key_field.empty())
       row.names_key = !has_key_name_as_value(row, sample);
   }
   layout.delimiter = sample.delimiter;

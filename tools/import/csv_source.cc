@@ -83,9 +83,7 @@ class CsvSource : public EntrySource {
   bool makes_keys() const override { return true; }
 
  private:
-  bool guesses_key() const {
-    return options_.key_field.empty() && !key_columns_.empty() && !options_.guesses_as_0_2;
-  }
+  bool guesses_key() const { return options_.key_field.empty() && !key_columns_.empty(); }
   bool is_empty(std::size_t column) const {
     return column >= row_.cells.size() || columns_.is_null(row_.cells[column]);
   }

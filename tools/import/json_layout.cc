@@ -127,7 +127,7 @@ void choose_array(const SingleObject& object, bool is_line, const OnNote& on_not
                   SourceOptions* options) {
   const std::vector<std::string> data = data_beside_array(object);
   const bool is_record = is_line || (!data.empty() && !is_data_set(object.array_text));
-  if (is_record && !options->guesses_as_0_2 && !elements_have_keys(object, *options)) {
+  if (is_record && !elements_have_keys(object, *options)) {
     if (!options->numbers_keys) return;
     return on_note(fmt::format(
         "note: the object is one document; --array {} imports the elements of that array instead",
@@ -158,8 +158,7 @@ Status find_json_layout(TextInput& input, const OnNote& on_note, SourceOptions* 
       ends_with_any(input.name(), {".jsonl", ".ndjson", ".jsonl.gz", ".ndjson.gz"});
   const bool is_wrapper = !object.array_name.empty() &&
                           (data_beside_array(object).empty() || is_data_set(object.array_text));
-  if (!is_line && !is_wrapper && !options->guesses_as_0_2 && !options->numbers_keys &&
-      options->key_field.empty()) {
+  if (!is_line && !is_wrapper && !options->numbers_keys && options->key_field.empty()) {
     options->members_name = find_document_map(object.text);
   }
   if (!options->members_name.empty()) {

@@ -167,8 +167,7 @@ class JsonSource : public EntrySource {
       has_entries = objects_.is_outermost() && has_entry_line(sample);
       has_later_keys = mentions_key_field(sample);
     }
-    if (!has_entries && !has_later_keys && !options_.guesses_as_0_2)
-      number_if_keyless(record_.text);
+    if (!has_entries && !has_later_keys) number_if_keyless(record_.text);
     content_ = has_entries ? Content::kEntries : Content::kDocuments;
     if (!has_entries && resembles_entry(record_.text)) {
       on_note_(fmt::format(
@@ -287,7 +286,7 @@ Result<std::unique_ptr<EntrySource>> open_json_source(std::unique_ptr<TextInput>
     if (!options.array_name.empty()) text->narrow_to_array(options.array_name);
     return std::make_unique<JsonSource>(text, options, std::move(note), checks_ids);
   };
-  const bool guesses_key = !states_keys(options) && !options.guesses_as_0_2;
+  const bool guesses_key = !states_keys(options);
   if (guesses_key && text->can_rewind()) {
     ASHLAR_TRY_ASSIGN(const std::string warning,
                       start_pass([](const std::string&) {}, true)->survey_ids());

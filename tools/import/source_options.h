@@ -32,9 +32,6 @@ struct SourceOptions {
   bool has_integer_keys = false;  // the id 1.0 makes the key 1
   bool skips_bad = false;
   bool with_ms = false;  // each $date has milliseconds, even if they are zero
-  // ASHLAR_COMPAT=0.2: a guessed key field counts as --key, and an object's only array as --array.
-  // Quotes do not affect a column's type, and only plain numbers make it numeric.
-  bool guesses_as_0_2 = false;
 
   // For tables. Zero or empty means not given.
   char delimiter = 0;

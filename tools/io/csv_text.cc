@@ -13,13 +13,13 @@ bool needs_formula_guard(std::string_view text) {
   return std::ranges::any_of(kStarts, [&](auto start) { return text.starts_with(start); });
 }
 
-std::string csv_line(const std::vector<std::string>& cells, char delimiter, bool quotes_minimally) {
+std::string csv_line(const std::vector<std::string>& cells, char delimiter) {
   std::string special = {delimiter, '"', '\r', '\n'};
-  if (!quotes_minimally && delimiter != '\t') special += ";\t";
+  if (delimiter != '\t') special += ";\t";
   std::string line;
   for (const std::string& cell : cells) {
     if (&cell != &cells.front()) line += delimiter;
-    const bool is_padded = !quotes_minimally && (cell.starts_with(' ') || cell.ends_with(' '));
+    const bool is_padded = cell.starts_with(' ') || cell.ends_with(' ');
     if (!is_padded && cell.find_first_of(special) == std::string::npos) {
       line += cell;
       continue;

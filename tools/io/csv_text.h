@@ -11,9 +11,7 @@ namespace ashlar::tools {
 // Leading apostrophes are ignored, which makes the guard reversible.
 bool needs_formula_guard(std::string_view text);
 
-// One line, without its end. Cells are quoted if any reader might split or trim them or, with
-// `quotes_minimally`, only if RFC 4180 requires it.
-std::string csv_line(const std::vector<std::string>& cells, char delimiter = ',',
-                     bool quotes_minimally = false);
+// One line, without its end. Cells are quoted if any reader might split or trim them.
+std::string csv_line(const std::vector<std::string>& cells, char delimiter = ',');
 
 }  // namespace ashlar::tools

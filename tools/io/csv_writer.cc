@@ -30,7 +30,7 @@ std::string CsvWriter::text_cell(std::string_view text) const {
 }
 
 std::string CsvWriter::line(const std::vector<std::string>& cells) const {
-  return csv_line(cells, style_.delimiter, style_.quotes_minimally);
+  return csv_line(cells, style_.delimiter);
 }
 
 void CsvWriter::print(std::string line, std::size_t empty_cells) const {

@@ -18,7 +18,6 @@ inline constexpr std::size_t kMostFieldColumns = 1000;
 struct CsvStyle {
   char delimiter = ',';
   bool guards_formulas = true;
-  bool quotes_minimally = false;
 };
 
 // Formats cells and prints lines. Threads: one.

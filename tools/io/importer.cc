@@ -132,7 +132,7 @@ Status Importer::number_key(std::string* key) {
     ASHLAR_TRY(write_batch());
     ASHLAR_TRY(open_database());
     numbers_.emplace(*key);
-    if (db_ != nullptr && inserts_numbers()) ASHLAR_TRY(numbers_->skip_used(*db_));
+    if (db_ != nullptr) ASHLAR_TRY(numbers_->skip_used(*db_));
   }
   *key = numbers_->next();
   return {};
@@ -255,8 +255,7 @@ Status Importer::overwrite(const Batch& batch, const uint64_t* lines) {
     report_.imported += batch.size();
     std::size_t at = 0;
     batch.for_each_write([&](const Batch::Write& write) {
-      if (!inserts_numbers())
-        count_key(write.key, 0, lines[at], counts_overwritten_ && existing[at]);
+      if (!numbers_) count_key(write.key, 0, lines[at], counts_overwritten_ && existing[at]);
       ++at;
     });
   }
@@ -264,8 +263,8 @@ Status Importer::overwrite(const Batch& batch, const uint64_t* lines) {
 }
 
 Status Importer::write(const Batch& batch, const uint64_t* lines) {
-  const Status written = inserts_numbers() && !options_.check_only ? insert_numbered(batch, lines)
-                                                                   : overwrite(batch, lines);
+  const Status written =
+      numbers_ && !options_.check_only ? insert_numbered(batch, lines) : overwrite(batch, lines);
   if (!written.is(StatusCode::kTooLarge) && !written.is(StatusCode::kDuplicate)) return written;
   if (batch.size() == 1) {
     std::string_view key;

@@ -23,7 +23,6 @@ struct ImportOptions {
   bool check_only = false;        // write nothing
   bool syncs = true;              // end with everything on stable storage
   bool in_transaction = false;    // the thread has one open
-  bool numbers_from_one = false;  // and overwrites the entries that have those keys
 };
 
 struct ImportReport {
@@ -67,7 +66,6 @@ class Importer {
   Status import_entry(const SourceEntry& read);
   // Appends the next number to the prefix in `key`.
   Status number_key(std::string* key);
-  bool inserts_numbers() const { return numbers_ && !options_.numbers_from_one; }
   Status open_database();
   // Syncs and flushes what was written, and completes the report.
   Status finish();

@@ -130,13 +130,8 @@ class FieldPrinter : public RowPrinter {
 };
 
 std::unique_ptr<RowPrinter> make_csv_printer(const Output& out, RowShape shape, char delimiter) {
-  const CsvStyle style = {.delimiter = delimiter,
-                          .guards_formulas = shape.guards_formulas && !shape.has_key_value_layout,
-                          .quotes_minimally = shape.has_key_value_layout};
-  if (shape.has_value && shape.columns.empty()) {
-    if (!shape.has_key_value_layout) return std::make_unique<FieldPrinter>(out, style);
-    shape.columns.push_back(whole_value());
-  }
+  const CsvStyle style = {.delimiter = delimiter, .guards_formulas = shape.guards_formulas};
+  if (shape.has_value && shape.columns.empty()) return std::make_unique<FieldPrinter>(out, style);
   return std::make_unique<CsvPrinter>(out, std::move(shape), style);
 }
 

@@ -40,8 +40,6 @@ struct RowShape {
   // Empty: there is a column for each member of the objects.
   std::vector<Column> columns{};
   bool guards_formulas = true;  // in CSV and TSV
-  // CSV as release 0.1.0 wrote it: a document in one cell, no formula guards, and minimal quotes.
-  bool has_key_value_layout = false;
 };
 
 // Rows one after the other. Lives on the stack of a command. Threads: one.
