@@ -212,14 +212,6 @@ def test_import_and_export_keep_deadlines(server, client, start_server, tmp_path
     expect_sound(other)
 
 
-def test_a_target_that_cannot_raise_its_format_gets_the_fields(old_server):
-    server, client = old_server, old_server.connect()
-    line = lines({"key": "h", "type": "hash", "elements": [["f", "v", LATER_MS], ["g", "v", 5]]})
-    assert b"left out, expiry times" in ashlar(url_of(server), "import", "-", stdin=line).stderr
-    assert "ASH.UPGRADE RAISE" in client("HEXPIRE", "h", 1, *fields("f"))
-    assert content(client) == {b"f": (b"v", -1)}
-
-
 def test_repair_keeps_the_deadlines_of_the_remaining_fields(server, client, start_server, tmp_path):
     expected = fill(client, 1000)
     assert server.stop() == 0

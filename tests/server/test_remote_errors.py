@@ -165,15 +165,6 @@ def test_redirections_are_followed(kind, asked, sent):
     assert len(other.seen) == asked and [words[0] for words in owner.seen] == sent
 
 
-def test_a_page_shrinks_for_a_server_that_names_no_error_kinds():
-    def answer(words):
-        is_one_row = "LIMIT" in words and words[words.index("LIMIT") + 1] == "1"
-        return b"*2\r\n+\r\n*2\r\n+k\r\n+v\r\n" if is_one_row else b"-ERR over a limit\r\n"
-
-    with FakeServer(answer) as old:
-        assert ashlar(url_of(old), "range", "a")[:2] == (0, "k\tv\n")
-
-
 def test_a_silent_server_ends_in_a_timeout_or_with_control_c():
     with FakeServer(lambda words: b"") as silent:
         assert_fails(8, "no answer for 500 ms", "--timeout", "500ms", url_of(silent), "count")

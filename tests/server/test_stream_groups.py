@@ -1,5 +1,4 @@
 """Consumer groups: compared with Redis, and through crashes, copies, exports and repair."""
-import json
 import time
 
 import pytest
@@ -189,16 +188,6 @@ def test_import_and_export_keep_groups(server, client, redis_server, tmp_path):
 
 def stream_line(*records):
     return lines({"key": "s", "type": "stream", "elements": [["1-0", "f", "v"], *records]})
-
-
-def test_a_target_that_cannot_raise_its_format_gets_the_entries(old_server):
-    server, client = old_server, old_server.connect()
-    line = stream_line({"group": "g", "last_id": "1-0", "entries_read": None})
-    assert b"left out, consumer groups" in ashlar(url_of(server), "import", "-", stdin=line).stderr
-    assert "ASH.UPGRADE RAISE" in client("XGROUP", "CREATE", "s", "g", 0)
-    assert (client("XLEN", "s"), server.stop()) == (1, 0)
-    assert b"left out, consumer groups" in ashlar(server.dir, "import", "-", stdin=line).stderr
-    assert json.loads(ashlar(server.dir, "export").stdout)["elements"] == [["1-0", "f", "v"]]
 
 
 def test_bad_group_records_are_named(tmp_path):

@@ -47,10 +47,11 @@ class KeyWriter {
   virtual Status begin(redis::Key key, redis::KeyType type, uint64_t expires_at_ms) = 0;
   // Whether the group records of a stream must come before its entries, and not after them.
   virtual bool takes_groups_first() const { return false; }
-  // Whether add() may be given group records for the open stream.
-  virtual Result<bool> accepts_groups() = 0;
-  // Whether add() may be given expiry times for the fields of the open hash.
-  virtual Result<bool> accepts_field_deadlines() = 0;
+  // Whether add() may be given group records for the open stream. The user may lack the right.
+  virtual Result<bool> accepts_groups() { return true; }
+  // Whether add() may be given expiry times for the fields of the open hash. The user may lack the
+  // right, and Redis before 7.4 lacks the command.
+  virtual Result<bool> accepts_field_deadlines() { return true; }
   virtual Status add(const redis::Element& element) = 0;
   virtual Status finish(const std::optional<redis::StreamHistory>& history) = 0;
   virtual Status commit() = 0;

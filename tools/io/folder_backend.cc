@@ -36,11 +36,13 @@ class FolderKeyWriter final : public KeyWriter {
   Status begin(redis::Key key, redis::KeyType type, uint64_t expires_at_ms) override {
     return writer_.begin(key, type, expires_at_ms);
   }
-  Result<bool> accepts_groups() override { return writer_.try_format(redis::kStreamGroupFormat); }
-  Result<bool> accepts_field_deadlines() override {
-    return writer_.try_format(redis::kFieldDeadlineFormat);
+  Status add(const redis::Element& element) override {
+    if (element.is_group_record())
+      ASHLAR_TRY(require_format(redis::kStreamGroupFormat, "consumer groups"));
+    if (element.expires_at_ms != 0)
+      ASHLAR_TRY(require_format(redis::kFieldDeadlineFormat, "expiry times of hash fields"));
+    return writer_.add(element);
   }
-  Status add(const redis::Element& element) override { return writer_.add(element); }
   Status finish(const std::optional<redis::StreamHistory>& history) override {
     return writer_.finish(history).status();
   }
@@ -49,6 +51,14 @@ class FolderKeyWriter final : public KeyWriter {
   uint64_t pending_keys() const override { return writer_.pending_keys(); }
 
  private:
+  Status require_format(uint64_t version, std::string_view what) {
+    ASHLAR_TRY_ASSIGN(const bool has_format, writer_.try_format(version));
+    if (has_format) return {};
+    return Status::unsupported(fmt::format(
+        "{} need format version {}; start ashlar-server on the folder once, which raises it", what,
+        version));
+  }
+
   redis::BulkWriter writer_;
 };
 

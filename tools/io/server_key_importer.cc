@@ -30,8 +30,7 @@ Status write_group_record(KeyWriter& writer, redis::Key key, const redis::Elemen
   ASHLAR_TRY_ASSIGN(const bool is_accepted, writer.accepts_groups());
   if (!is_accepted) {
     if (record.group.kind != redis::GroupRecord::kGroup) return {};
-    left_out->add_part(
-        "consumer groups, which need ASH.UPGRADE RAISE and the right to ASH.XRESTORE", key);
+    left_out->add_part("consumer groups, which need the right to ASH.XRESTORE", key);
     return {};
   }
   const std::size_t longest = std::max(record.texts.front().size(), record.texts.back().size());
@@ -55,8 +54,7 @@ Status write_element(KeyWriter& writer, redis::Key key, const redis::Element& el
   ASHLAR_TRY_ASSIGN(const bool is_accepted, writer.accepts_field_deadlines());
   if (is_accepted) return add(element);
   left_out->add_part(
-      "expiry times of hash fields, which need ASH.UPGRADE RAISE and the right to HPEXPIREAT, "
-      "or Redis 7.4",
+      "expiry times of hash fields, which need the right to HPEXPIREAT, and in Redis version 7.4",
       key);
   return add({element.texts});
 }

@@ -8,6 +8,7 @@
 #include <sstream>
 #include <utility>
 
+#include "base/release.h"
 #include "base/try.h"
 #include "remote/calls.h"
 #include "tools/migrate/replies.h"
@@ -182,8 +183,7 @@ std::vector<Reply> ask_for_databases(const std::vector<client::Url>& leaders,
   return infos;
 }
 
-// One SCAN covers all shards, also while they move or split. In release 0.2.0 it does so without
-// the option ALLSHARDS, which is a syntax error there.
+// One SCAN covers all shards, also while they move or split.
 Result<Survey> survey_ashlar_cluster(client::Connection& connection, const client::Url& url,
                                      const client::ConnectionOptions& options,
                                      const OnNote& on_note, LeftOut* left_out) {
@@ -192,10 +192,8 @@ Result<Survey> survey_ashlar_cluster(client::Connection& connection, const clien
                     survey_servers(layout.masters, options, on_note, left_out));
   if (!url.names_database)
     note_gateway_databases(ask_for_databases(layout.masters, options), on_note);
-  KeySpace whole{.url = url, .lists_foreign_keys = true};
+  KeySpace whole{.url = url, .lists_foreign_keys = true, .scans_all_shards = true};
   for (const KeySpace& space : leaders.key_spaces) whole.keys += space.keys;
-  ASHLAR_TRY_ASSIGN(const Reply tried, connection.call({"SCAN", "0", "COUNT", "1", "ALLSHARDS"}));
-  whole.scans_all_shards = client::error_kind(tried) != client::ErrorKind::kInvalidArgument;
   return Survey{{whole}, {}, leaders.parts};
 }
 
@@ -274,6 +272,9 @@ Result<Survey> survey_source(const client::Url& url, const client::ConnectionOpt
                     url.database));
   }
   ASHLAR_TRY_ASSIGN(const auto connection, client::Connection::open(url, options));
+  ASHLAR_TRY_ASSIGN(const Reply info, connection->call({"INFO", "server"}));
+  const std::string release = info_field(info, "ashlar_version");
+  if (!release.empty()) ASHLAR_TRY(check_peer_release(url.place(), release));
   ASHLAR_TRY_ASSIGN(const bool is_cluster, is_cluster_node(*connection, url));
   ASHLAR_TRY(find_server_objects(*connection, on_note, &objects->libraries, left_out));
   if (url.database == 0) objects->indexes = find_ashlar_indexes(*connection);
@@ -281,9 +282,7 @@ Result<Survey> survey_source(const client::Url& url, const client::ConnectionOpt
     if (!allows_stale) ASHLAR_TRY(check_replica_link(*connection, url));
     return survey_servers({url}, options, on_note, left_out);
   }
-  ASHLAR_TRY_ASSIGN(const Reply info, connection->call({"INFO", "server"}));
-  if (info_field(info, "ashlar_version").empty())
-    return survey_redis_cluster(url, options, on_note, left_out);
+  if (release.empty()) return survey_redis_cluster(url, options, on_note, left_out);
   return survey_ashlar_cluster(*connection, url, options, on_note, left_out);
 }
 

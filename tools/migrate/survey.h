@@ -42,6 +42,7 @@ struct ServerObjects {
 //   kInvalidArgument  the login is refused, it is a Sentinel, or Ashlar lacks the URL's database.
 //   kIoError          a server cannot be reached, or a slot has no master.
 //   kBusy             check_replica_link() fails, and `allows_stale` is false.
+//   kUnsupported      it is an ashlar-server that check_peer_release() refuses.
 Result<Survey> survey_source(const client::Url& url, const client::ConnectionOptions& options,
                              bool allows_stale, const OnNote& on_note, ServerObjects* objects,
                              LeftOut* left_out);
@@ -50,8 +51,7 @@ Result<Survey> survey_source(const client::Url& url, const client::ConnectionOpt
 std::vector<KeySpace> listed_databases(const std::string& info, client::Url url);
 
 // A cluster's databases 1 to 15 can be read only through a gateway. Tells who reads from a node's
-// port which of them have keys, by the leaders' replies to INFO databases. Nodes up to release
-// 0.5.0 lack that section.
+// port which of them have keys, by the leaders' replies to INFO databases.
 void note_gateway_databases(const std::vector<client::Reply>& infos, const OnNote& on_note);
 
 // kBusy if the server is a replica that is not known to follow its primary.

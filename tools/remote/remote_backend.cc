@@ -4,7 +4,6 @@
 
 #include "api/database_internals.h"
 #include "remote/calls.h"
-#include "remote/server_errors.h"
 
 namespace ashlar::tools::on_server {
 namespace {
@@ -96,13 +95,9 @@ Result<std::vector<bool>> RemoteBackend::find_existing(const Batch& batch) {
 Status RemoteBackend::write(const Batch& batch) {
   ASHLAR_TRY_ASSIGN(const auto link, current_link());
   if (batch.empty()) return {};
-  if (link->is_cluster()) {
-    return remote::untagged_as(StatusCode::kTooLarge,
-                               link->pipeline(sets_for_cluster(batch)).status());
-  }
+  if (link->is_cluster()) return link->pipeline(sets_for_cluster(batch)).status();
   ASHLAR_TRY_ASSIGN(std::vector<Words> commands, remote::batch_commands(batch, {}));
-  return remote::untagged_as(StatusCode::kTooLarge,
-                             link->call(atomic_write(std::move(commands))).status());
+  return link->call(atomic_write(std::move(commands))).status();
 }
 
 Result<std::vector<bool>> RemoteBackend::insert(const Batch& batch) {

@@ -105,9 +105,8 @@ Status read_deadlines(Link& link, std::span<ListedKey> keys) {
   if (client::error_kind(replies.front()) == kNoPermission)
     link.note("note: the user may not run HPEXPIRETIME, so hash fields lose their expiry times");
   for (std::size_t i = 0; i < asked.size(); ++i) {
-    // An older release has no deadlines, and a user of that time may lack the right to ask.
     const client::ErrorKind kind = client::error_kind(replies[i]);
-    if (kind == kUnknownCommand || kind == kNoPermission || kind == kWrongType) continue;
+    if (kind == kNoPermission || kind == kWrongType) continue;
     ASHLAR_TRY(link.status_of(replies[i]));
     if (replies[i].items.size() != asked[i]->elements.size()) return remote::unexpected_reply();
     auto field = asked[i]->elements.begin();
@@ -122,7 +121,7 @@ Status read_deadlines(Link& link, std::span<ListedKey> keys) {
 
 Status read_next_page(Link& link, ListedKey& key, KeyPages& pages) {
   Result<std::vector<Reply>> replies = link.pipeline(page_requests(pages));
-  while (remote::may_be_too_large(replies.status()) && pages.shorten_pages())
+  while (replies.status().is(StatusCode::kTooLarge) && pages.shorten_pages())
     replies = link.pipeline(page_requests(pages));
   ASHLAR_TRY(replies.status());
   ASHLAR_TRY_ASSIGN(key.page, pages.take(*replies));

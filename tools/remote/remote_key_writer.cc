@@ -221,12 +221,18 @@ class RemoteKeyWriter final : public KeyWriter {
     return true;
   }
 
-  // An older release lacks the command, and a newer one may not have raised its format yet.
-  Result<bool> probe(Words words, std::optional<bool>* is_accepted) {
-    Status sent = send(key_write(std::move(words)));
-    if (!sent.is(StatusCode::kInvalidArgument) && !sent.is(StatusCode::kUnsupported))
-      ASHLAR_TRY(sent);
-    return is_accepted->emplace(sent.ok());
+  // Tries a command that changes nothing. Redis may lack it, and any server may deny it to the
+  // user. Every other refusal by ashlar-server is a failure, such as that of an older format.
+  Result<bool> probe(Words words, std::optional<bool>* is_accepted) const {
+    ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies,
+                      link_.exchange(database_, {key_write(std::move(words))}));
+    const Status status = link_.status_of(replies.front());
+    const bool is_unavailable =
+        link_.kind == ServerKind::kRedis
+            ? status.is(StatusCode::kInvalidArgument) || status.is(StatusCode::kUnsupported)
+            : client::error_kind(replies.front()) == client::ErrorKind::kNoPermission;
+    if (!is_unavailable) ASHLAR_TRY(status);
+    return is_accepted->emplace(status.ok());
   }
 
   std::vector<Words> take_part() {
