@@ -38,7 +38,9 @@ SAVED_AS = {
     "marked crlf": lambda text: text.replace("\n", "\r\n").encode("utf-8-sig"),
     "cr": lambda text: text.replace("\n", "\r").encode(),
     "utf-16": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
-    "unmarked utf-16be": lambda text: text.encode("utf-16-be"),
+    "utf-16be": lambda text: ("\ufeff" + text).encode("utf-16-be"),
+    "utf-32": lambda text: text.encode("utf-32"),
+    "utf-32be": lambda text: ("\ufeff" + text).encode("utf-32-be"),
     "gzipped utf-16": lambda text: gzip.compress(text.encode("utf-16")),
     "two gzip members": lambda text: b"".join(
         gzip.compress(part.encode()) for part in (text[:30], text[30:])),
@@ -66,6 +68,42 @@ def test_windows_1252_needs_its_name(ashlar, form):
     assert stored(ashlar) == PEOPLE_BY_ID
 
 
+@pytest.mark.parametrize("encoding", ["utf-16le", "utf-16be", "utf-32le", "utf-32be"])
+@pytest.mark.parametrize("form", FORMATS)
+def test_a_file_without_a_mark_needs_its_encoding(ashlar, form, encoding):
+    data = FORMATS[form].encode(encoding)
+    for options in [], ["--skip-bad"], ["--encoding", encoding[:-2]]:
+        assert "--encoding utf-" in refused(ashlar, data, *options)
+    load(ashlar, data, "--encoding", encoding)
+    assert stored(ashlar) == PEOPLE_BY_ID
+
+
+@pytest.mark.parametrize("encoding", ["utf-16le", "utf-16be"])
+@pytest.mark.parametrize("text, options", [
+    ("1,x", ["--columns", "id,a"]),
+    ("id,a\n1,x\n", ["--format", "csv", "--header", "2"]),
+    ("имя\nанна\n", []),
+    ("上海\n北京\n", ["--skip-bad"]),
+    ('{"rows": [{"id": 1}]}', ["--array", "rows"]),
+    ('{"id": 1}\n', ["--format", "json", "--skip-bad"]),
+], ids=range(6))
+def test_no_option_lets_unmarked_utf16_pass_as_utf8(ashlar, text, options, encoding):
+    assert "--encoding utf-16le" in refused(ashlar, text.encode(encoding), *options)
+
+
+def test_utf8_may_have_zero_bytes(ashlar):
+    load(ashlar, "id,a\n1,x\0y\n")
+    load(ashlar, "id,a\n2,x\0\n", "--encoding", "utf-8")
+    load(ashlar, "key,a\r\n\0,z\r\n")
+    load(ashlar, '\0\0\0\0\n{"id": 3, "a": "w"}\n', "--skip-bad", code=1)
+    assert [row["a"] for row in stored(ashlar).values()] == ["z", "x\0y", "x\0", "w"]
+
+
+def test_a_mark_overrides_the_option(ashlar):
+    load(ashlar, FORMATS["commas"].encode("utf-16"), "--encoding", "windows-1252")
+    assert stored(ashlar) == PEOPLE_BY_ID
+
+
 def test_characters_survive_the_boundaries_of_blocks(ashlar):
     text = "a😀é表" * 20_000
     load(ashlar, f"id,text\n1,{text}\n".encode("utf-16"))
@@ -75,6 +113,8 @@ def test_characters_survive_the_boundaries_of_blocks(ashlar):
 def test_invalid_utf16_names_its_line(ashlar):
     data = "id,a\n1,x\n2,\ud800y\n".encode("utf-16", "surrogatepass")
     assert "line 3, the text is not valid UTF-16" in refused(ashlar, data)
+    cut_short = "id,a\n1,x\n2,y".encode("utf-16")[:-1]
+    assert "line 3, the text is not valid UTF-16" in refused(ashlar, cut_short)
 
 
 @pytest.mark.parametrize("content, words", [

@@ -200,9 +200,9 @@ def test_a_column_with_a_dot_gets_a_note_on_how_to_query_it(ashlar):
     assert ashlar("count", 'where $["address.city"] = "Rome"').out == "1\n"
 
 
-def test_unmarked_utf16_that_is_not_recognised_is_named(ashlar):
+def test_unmarked_utf16_with_a_japanese_header_is_named(ashlar):
     content = "名前,id\nx,1\n".encode("utf-16-be")
-    assert "--encoding utf-16be" in refused(ashlar, content)
+    assert "--encoding utf-16le, utf-16be" in refused(ashlar, content)
     load(ashlar, content, "--encoding", "utf-16be")
     assert stored(ashlar) == {"1": {"名前": "x", "id": 1}}
 

@@ -130,7 +130,7 @@ std::vector<CommandOption> import_options() {
           {"--members", "FIELD", "JSON: this object maps keys to documents; . is the outermost"},
           {"--milliseconds", "", "JSON: store every $date as 2026-05-04T07:00:00.000Z"},
           {"--format", "FORMAT", "json, jsonl, csv, tsv, or entries for the lines of an export"},
-          {"--encoding", "NAME", "such as windows-1252 (UTF-8 or UTF-16)"},
+          {"--encoding", "NAME", "such as windows-1252 (by the byte order mark, else UTF-8)"},
           {"--delimiter", "CHARACTER", "CSV: the character between cells, or tab"},
           {"--decimal", "MARK", "CSV: point or comma"},
           {"--quoting", "HOW", "CSV: standard, or none if quotes are ordinary text"},

@@ -13,7 +13,7 @@ _ashlar() {
     --durability) mapfile -t COMPREPLY < <(compgen -W 'disk process' -- "$word"); return ;;
     --compression) mapfile -t COMPREPLY < <(compgen -W 'none lz4 snappy zstd' -- "$word"); return ;;
     --memory | --wait | --after | --every | --keep | --user | --timeout) return ;;
-    --encoding) mapfile -t COMPREPLY < <(compgen -W 'utf-8 utf-16 windows-1252' -- "$word"); return ;;
+    --encoding) mapfile -t COMPREPLY < <(compgen -W 'utf-8 utf-16le utf-16be windows-1252' -- "$word"); return ;;
     --decimal) mapfile -t COMPREPLY < <(compgen -W 'point comma' -- "$word"); return ;;
     --output | --metrics | --password-file | --tls-*-file)
       compopt -o filenames

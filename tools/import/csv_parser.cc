@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "tools/import/text_input.h"
+#include "tools/import/transcode.h"
 
 namespace ashlar::tools {
 namespace {

@@ -15,6 +15,7 @@
 #include "tools/import/json_objects.h"
 #include "tools/import/json_source.h"
 #include "tools/import/rdb_source.h"
+#include "tools/import/transcode.h"
 #include "tools/io/json_text.h"
 
 namespace ashlar::tools {
@@ -148,7 +149,7 @@ Result<SourceFormat> guess_format(TextInput& input) {
   return input.error_at(
       1,
       "the file is binary, not JSON or CSV; if it is UTF-16 text, give --encoding "
-      "utf-16; if it is BSON, convert it with bsondump");
+      "utf-16le or utf-16be; if it is BSON, convert it with bsondump");
 }
 
 // Returns a sample of a text that starts with a bracket. JSON Lines of objects are not waited for.
@@ -157,6 +158,29 @@ Result<std::string_view> sample_array(ReadBuffer& buffer) {
   if (!after_white_space(buffer.view()).starts_with('[')) return std::string_view();
   ASHLAR_TRY(buffer.fill(kSampleBytes));
   return after_white_space(buffer.view().substr(0, kSampleBytes));
+}
+
+// UTF-16 without a mark can be valid UTF-8, with a zero byte beside each ASCII character. Zero
+// bytes elsewhere are data or a bad line, and an export has those of its keys and values.
+Status refuse_unmarked_utf16(TextInput& input, SourceFormat format) {
+  if (input.has_stated_encoding()) return {};
+  bool has_zeros = false;
+  if (format == SourceFormat::kTable) {
+    ASHLAR_TRY(input.buffer().fill(kSampleBytes));
+    const std::string_view sample = input.buffer().view().substr(0, kSampleBytes);
+    has_zeros =
+        !sample.starts_with("key") && (first_line_of(sample).contains('\0') ||
+                                       sample.contains("\n\0"sv) || sample.contains("\0\n"sv));
+  } else {
+    ASHLAR_TRY(input.buffer().fill(kLongestMarkBytes));
+    const std::string_view start = input.buffer().view().substr(0, kLongestMarkBytes);
+    has_zeros = start.contains('\0') && start.find_first_not_of('\0') != std::string_view::npos;
+  }
+  if (!has_zeros) return {};
+  return Status::invalid_argument(
+      fmt::format("{} has zero bytes, as UTF-16 has; name its encoding with --encoding utf-16le, "
+                  "utf-16be or utf-8",
+                  input.name()));
 }
 
 Status complete_options(TextInput& input, const OnNote& on_note, SourceOptions* options) {
@@ -188,6 +212,7 @@ Result<std::unique_ptr<EntrySource>> open_source(RawInput raw, SourceOptions opt
       return open_rdb_source(std::move(input), options, on_note);
   }
   ASHLAR_TRY(complete_options(*input, on_note, &options));
+  ASHLAR_TRY(refuse_unmarked_utf16(*input, options.format));
   if (options.format == SourceFormat::kTable) {
     if (options.with_ms) on_note("note: --milliseconds does not change CSV or TSV");
     return open_csv_source(std::move(input), std::move(options), std::move(on_note));

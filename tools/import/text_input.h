@@ -9,10 +9,10 @@
 
 #include "env/posix/spool.h"
 #include "tools/import/read_buffer.h"
+#include "tools/import/transcode.h"
 
 namespace ashlar::tools {
 
-inline constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
 // The start of a text from which its format and layout are guessed.
 inline constexpr std::size_t kSampleBytes = std::size_t{256} << 10;
 
@@ -27,10 +27,12 @@ struct RawInput {
 // Threads: one.
 class TextInput {
  public:
-  // An empty `encoding` means UTF-8 or, by its zero bytes, UTF-16. A byte order mark overrides it.
+  // An empty `encoding` means UTF-8. A byte order mark overrides it.
   static Result<std::unique_ptr<TextInput>> open(RawInput raw, std::string encoding);
 
   const std::string& name() const { return raw_.name; }
+  // Whether the user or a byte order mark has named the encoding.
+  bool has_stated_encoding() const { return !encoding_.empty(); }
   // Invalid after allow_rewind() and rewind().
   ReadBuffer& buffer() { return *buffer_; }
 
@@ -50,9 +52,10 @@ class TextInput {
  private:
   TextInput(RawInput raw, std::string encoding);
   Status start();
+  bool is_converted() const;
 
   const RawInput raw_;
-  std::string encoding_;  // empty: UTF-8
+  std::string encoding_;
   std::unique_ptr<Spool> spool_;
   std::unique_ptr<ReadBuffer> buffer_;
 };

@@ -2,6 +2,7 @@
 
 #include "base/try.h"
 #include "tools/commands/calls.h"
+#include "tools/import/transcode.h"
 #include "tools/io/call_syntax.h"
 #include "tools/io/exit_code.h"
 #include "tools/io/input_file.h"
@@ -20,13 +21,13 @@ Result<bool> read_script_statement(InputFile& input, std::string* statement, uin
   ASHLAR_TRY_ASSIGN(bool more, input.read_line(statement));
   if (!more) return false;
   ++*lines;
-  if (statement->starts_with("\xff\xfe") || statement->starts_with("\xfe\xff")) {
-    return Status::invalid_argument(
-        "the script is in UTF-16; convert it: iconv -f UTF-16 -t UTF-8 FILE | ashlar DB");
-  }
   // Not only in the first line, as scripts may be concatenated.
-  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-  if (statement->starts_with(kByteOrderMark)) statement->erase(0, kByteOrderMark.size());
+  if (statement->starts_with(kUtf8Mark)) {
+    statement->erase(0, kUtf8Mark.size());
+  } else if (const std::string_view encoding = marked_encoding(*statement); !encoding.empty()) {
+    return Status::invalid_argument(fmt::format(
+        "the script is in {0}; convert it: iconv -f {0} -t UTF-8 FILE | ashlar DB", encoding));
+  }
   int64_t open_brackets = is_call(*statement) ? bracket_balance(*statement) : 0;
   std::string line;
   while (open_brackets > 0 && statement->size() <= kMaximumCallBytes) {
