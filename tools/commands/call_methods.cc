@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/try.h"
 #include "tools/commands/suggestions.h"
 #include "tools/io/backslashes.h"
@@ -187,7 +188,7 @@ class CallBinder {
 }  // namespace
 
 Result<BoundCall> bind_call(std::string_view function, std::vector<CallArgument> arguments) {
-  const auto method = std::ranges::find(all_methods(), in_lower_case(function), &Method::name);
+  const auto method = std::ranges::find(all_methods(), to_lower(function), &Method::name);
   if (method == all_methods().end()) return unknown_function(function);
   ASHLAR_TRY_ASSIGN(ParameterValues values, match_parameters(*method, std::move(arguments)));
   CallBinder binder(*method);

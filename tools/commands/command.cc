@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "tools/commands/suggestions.h"
+#include "base/ascii.h"
 
 namespace ashlar::tools {
 
@@ -43,7 +43,7 @@ const Command* resolve_command(std::string_view typed) {
   constexpr std::pair<std::string_view, std::string_view> kAliases[] = {
       {"incr", "increment"}, {".help", "help"}, {"-h", "help"},
       {"--help", "help"},    {".quit", "quit"}, {".exit", "exit"}};
-  const std::string name = in_lower_case(typed);
+  const std::string name = to_lower(typed);
   for (const auto& [alias, command] : kAliases) {
     if (name == alias) return find_command(command);
   }

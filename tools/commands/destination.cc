@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <filesystem>
 
+#include "base/ascii.h"
 #include "base/try.h"
 
 namespace ashlar::tools {
@@ -18,10 +18,7 @@ constexpr auto kUnwrittenEndings = std::to_array<std::string_view>(
      ".tar",  ".tgz",    ".7z",      ".zst", ".xz",   ".bz2",  ".lz4"});
 
 std::string lowercase_ending(const std::filesystem::path& path) {
-  std::string ending = path.extension().string();
-  for (char& byte : ending)
-    byte = static_cast<char>(std::tolower(static_cast<unsigned char>(byte)));
-  return ending;
+  return to_lower(path.extension().string());
 }
 
 }  // namespace

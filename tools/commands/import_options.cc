@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/ascii.h"
 #include "base/try.h"
 #include "remote/settings.h"
 #include "tools/import/document_keys.h"
@@ -19,7 +20,7 @@ Status wrong_import_option(std::string_view option, std::string_view choices,
 }
 
 Status read_source_format(std::string_view name, SourceOptions* options) {
-  const auto is = [&](std::string_view known) { return equal_ignoring_case(name, known); };
+  const auto is = [&](std::string_view known) { return is_word(name, known); };
   if (is("json") || is("jsonl") || is("ndjson") || is("mongoexport")) {
     options->format = SourceFormat::kJson;
   } else if (is("entries")) {

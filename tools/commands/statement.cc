@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/try.h"
 #include "tools/commands/calls.h"
 #include "tools/commands/habits.h"
@@ -42,7 +43,7 @@ Outcome run_with_words(Session& session, const Command& command, std::vector<std
     hint_about_dash_h(session, command);
   }
   if ((command.name == "begin" || command.name == "commit") && !words.empty() &&
-      in_lower_case(words.front()) == "transaction") {
+      is_word(words.front(), "transaction")) {
     words.erase(words.begin());
   }
   auto arguments = Arguments::parse(words, known_options(command));
@@ -77,7 +78,7 @@ Outcome run_with_text(Session& session, const Command& command, std::string_view
         arguments.ok() && arguments->size() == 1 && parse_query("delete", (*arguments)[0]).ok();
     ASHLAR_TRY_ASSIGN(const bool is_key, deletes_one_key(session, is_query ? Arguments() : key));
     if (is_key) return session.execute(*find_command("del"), key);
-    if (key.ok() && !key->has("--help") && in_lower_case(text).find("where") == text.npos) {
+    if (key.ok() && !key->has("--help") && to_lower(text).find("where") == text.npos) {
       session.hint("'delete KEY' and 'del KEY...' delete keys that are named in full");
     }
   }

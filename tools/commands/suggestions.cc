@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "base/ascii.h"
 #include "tools/commands/command.h"
 #include "tools/io/backslashes.h"
 
@@ -79,17 +80,9 @@ std::string_view without_signs(std::string_view word) {
 
 }  // namespace
 
-std::string in_lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& letter : lower) {
-    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-  }
-  return lower;
-}
-
 std::string_view closest_name(std::string_view typed, const std::vector<std::string_view>& names) {
   if (typed.size() > kLongestMistypedName) return {};
-  const std::string word = in_lower_case(without_signs(typed));
+  const std::string word = to_lower(without_signs(typed));
   std::string_view closest;
   // In half edits, so that an abbreviation ranks between one edit and two.
   std::size_t least = 2 * std::max<std::size_t>(1, (word.size() + 1) / 3) + 2;
@@ -110,7 +103,7 @@ std::string did_you_mean(std::string_view typed, const std::vector<std::string_v
 }
 
 std::string_view suggested_command(std::string_view typed) {
-  const std::string padded = fmt::format(" {} ", in_lower_case(without_signs(typed)));
+  const std::string padded = fmt::format(" {} ", to_lower(without_signs(typed)));
   for (const ForeignWords& foreign : kForeignWords) {
     if (foreign.words.find(padded) != std::string_view::npos) return foreign.command;
   }

@@ -9,9 +9,6 @@
 
 namespace ashlar::tools {
 
-// ASCII letters only.
-std::string in_lower_case(std::string_view text);
-
 // The name that `typed` is a slip or an abbreviation of, whatever its case; empty if none is close.
 std::string_view closest_name(std::string_view typed, const std::vector<std::string_view>& names);
 

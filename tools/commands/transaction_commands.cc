@@ -1,8 +1,8 @@
 // begin, savepoint, rollback, commit: several commands as one step.
+#include "base/ascii.h"
 #include "base/try.h"
 #include "tools/commands/command.h"
 #include "tools/commands/session.h"
-#include "tools/commands/suggestions.h"
 
 namespace ashlar::tools {
 
@@ -32,7 +32,7 @@ Outcome rollback(Session& session, const Arguments& arguments) {
     Status status = session.db().rollback_to(arguments[0]);
     if (status.ok()) return transaction_done(session);
     // SQL's ROLLBACK TRANSACTION, as no savepoint has that name.
-    if (in_lower_case(arguments[0]) != "transaction") return status;
+    if (!is_word(arguments[0], "transaction")) return status;
   }
   ASHLAR_TRY(session.rollback());
   return transaction_done(session);

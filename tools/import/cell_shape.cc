@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <array>
 
+#include "base/ascii.h"
 #include "tools/import/cell_number.h"
 #include "tools/import/column_survey.h"
-#include "tools/import/document_keys.h"
 
 namespace ashlar::tools {
 namespace {
@@ -18,8 +18,8 @@ bool consists_of(std::string_view text, std::string_view characters) {
 
 // What programs and spreadsheets write where a number is missing.
 bool is_placeholder(std::string_view cell) {
-  return consists_of(cell, "-?.") || equal_ignoring_case(cell, "nan") ||
-         equal_ignoring_case(cell, "inf") || (cell.starts_with('#') && cell.ends_with('!'));
+  return consists_of(cell, "-?.") || is_word(cell, "nan") || is_word(cell, "inf") ||
+         (cell.starts_with('#') && cell.ends_with('!'));
 }
 
 // `rest` is a cell without its digits.
@@ -30,7 +30,7 @@ bool separates_digit_groups(std::string_view rest) {
                                        "sep", "oct", "nov", "dec", "t::", "t:", "am", "pm", "utc"});
   if (consists_of(rest, kSeparators)) return true;
   const std::string_view word = rest.substr(rest.find_first_not_of(kSeparators), 3);
-  return std::ranges::any_of(kWords, [&](auto known) { return equal_ignoring_case(word, known); });
+  return std::ranges::any_of(kWords, [&](auto known) { return is_word(word, known); });
 }
 
 CellShape shape_with_digits(std::string_view cell, const std::string& rest) {
@@ -51,7 +51,7 @@ CellShape shape_with_digits(std::string_view cell, const std::string& rest) {
 CellShape shape_of_cell(std::string_view cell) {
   using enum CellShape::Kind;
   if (cell.empty() || is_missing_marker(cell) || is_placeholder(cell)) return {kMissing};
-  if (equal_ignoring_case(cell, "true") || equal_ignoring_case(cell, "false")) return {kBoolean};
+  if (is_word(cell, "true") || is_word(cell, "false")) return {kBoolean};
   if (cell.find('.', std::min(cell.find('@', 1), cell.find("://"))) != std::string_view::npos)
     return {kAddress};
   std::string rest(cell);

@@ -4,6 +4,7 @@
 #include <cctype>
 #include <string>
 
+#include "base/ascii.h"
 #include "tools/import/document_keys.h"
 
 namespace ashlar::tools {
@@ -16,8 +17,7 @@ constexpr std::size_t kExactDigits = 15;
 bool names_code(std::string_view name, std::size_t digits) {
   std::string letters;
   for (const char byte : name) {
-    const auto code = static_cast<unsigned char>(byte);
-    if (std::isalpha(code) != 0) letters += static_cast<char>(std::tolower(code));
+    if (std::isalpha(static_cast<unsigned char>(byte)) != 0) letters += to_lower(byte);
   }
   for (const std::string_view suffix : {"number", "nummer", "code", "no", "nr"}) {
     if (letters.ends_with(suffix)) letters.resize(letters.size() - suffix.size());

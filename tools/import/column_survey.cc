@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/ascii.h"
 #include "document/json_reader.h"
 #include "tools/import/cell_number.h"
 #include "tools/import/document_keys.h"
@@ -46,10 +47,9 @@ bool is_amount(std::string_view cell) {
 
 bool is_missing_marker(std::string_view cell) {
   constexpr auto kMarkers =
-      std::to_array<std::string_view>({"NA", "N/A", "#N/A", "<NA>", "NULL", "\\N"});
-  return cell == "None" || std::ranges::any_of(kMarkers, [&](auto marker) {
-           return equal_ignoring_case(cell, marker);
-         });
+      std::to_array<std::string_view>({"na", "n/a", "#n/a", "<na>", "null", "\\n"});
+  return cell == "None" ||
+         std::ranges::any_of(kMarkers, [&](auto marker) { return is_word(cell, marker); });
 }
 
 void ColumnSurvey::Reading::add(const std::optional<CellNumber>& number, std::string_view cell,
@@ -79,7 +79,7 @@ void ColumnSurvey::add(std::string_view cell, uint64_t line) {
 }
 
 void ColumnSurvey::add_other(std::string_view cell, uint64_t line) {
-  if (equal_ignoring_case(cell, "true") || equal_ignoring_case(cell, "false")) {
+  if (is_word(cell, "true") || is_word(cell, "false")) {
     ++booleans_;
   } else if ((cell[0] == '{' || cell[0] == '[') && check_json_document(cell).ok()) {
     ++containers_;

@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/try.h"
 #include "document/json_reader.h"
 #include "document/json_text.h"
@@ -249,9 +250,9 @@ bool CsvColumns::append_cell(std::string_view cell, ColumnType type, std::string
     return true;
   }
   if (type == ColumnType::kBoolean) {
-    const bool is_true = equal_ignoring_case(cell, "true");
+    const bool is_true = is_word(cell, "true");
     *out += is_true ? "true" : "false";
-    return is_true || equal_ignoring_case(cell, "false");
+    return is_true || is_word(cell, "false");
   }
   if (type == ColumnType::kJson) {
     if (!check_json_document(cell).ok()) return false;

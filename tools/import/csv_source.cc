@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/try.h"
 #include "document/utf8.h"
 #include "tools/import/csv_columns.h"
@@ -23,7 +24,7 @@ bool names_totals(std::string_view cell) {
   constexpr std::array<std::string_view, 7> kWords = {"total", "totals", "grand total", "subtotal",
                                                       "sum",   "summe",  "gesamt"};
   if (cell.ends_with(':')) cell.remove_suffix(1);
-  return std::ranges::any_of(kWords, [&](auto word) { return equal_ignoring_case(cell, word); });
+  return std::ranges::any_of(kWords, [&](auto word) { return is_word(cell, word); });
 }
 
 class CsvSource : public EntrySource {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/ascii.h"
 #include "document/json_number.h"
 #include "tools/io/text.h"
 
@@ -27,11 +28,6 @@ std::string_view as_integer(std::string_view id) {
 }
 
 }  // namespace
-
-bool equal_ignoring_case(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : +c; };
-  return std::ranges::equal(a, b, {}, lower, lower);
-}
 
 bool ends_with_any(std::string_view name, std::initializer_list<std::string_view> endings) {
   return std::ranges::any_of(endings, [&](auto ending) { return name.ends_with(ending); });
@@ -67,7 +63,7 @@ std::optional<std::size_t> find_name(const std::vector<std::string>& names,
   auto found = std::ranges::find(names, wanted);
   if (found == names.end()) {
     found = std::ranges::find_if(
-        names, [&](const std::string& name) { return equal_ignoring_case(name, wanted); });
+        names, [&](const std::string& name) { return is_word(name, to_lower(wanted)); });
   }
   if (found == names.end()) return std::nullopt;
   return static_cast<std::size_t>(found - names.begin());

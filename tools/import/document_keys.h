@@ -14,7 +14,6 @@
 
 namespace ashlar::tools {
 
-bool equal_ignoring_case(std::string_view a, std::string_view b);
 bool ends_with_any(std::string_view name, std::initializer_list<std::string_view> endings);
 
 std::vector<std::string> split_at_commas(std::string_view list);

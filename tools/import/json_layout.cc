@@ -6,6 +6,7 @@
 #include <cctype>
 #include <set>
 
+#include "base/ascii.h"
 #include "base/try.h"
 #include "tools/import/document_keys.h"
 #include "tools/import/json_fields.h"
@@ -33,7 +34,7 @@ bool names_metadata(std::string_view name) {
       if (kWords.find(word + ' ') != std::string_view::npos) return true;
       word = " ";
     }
-    if (std::isalpha(byte) != 0) word += static_cast<char>(std::tolower(byte));
+    if (std::isalpha(byte) != 0) word += to_lower(name[at]);
   }
   return false;
 }

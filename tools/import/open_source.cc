@@ -6,10 +6,10 @@
 #include <array>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/try.h"
 #include "tools/import/aof_files.h"
 #include "tools/import/csv_source.h"
-#include "tools/import/document_keys.h"
 #include "tools/import/gunzip.h"
 #include "tools/import/json_layout.h"
 #include "tools/import/json_objects.h"
@@ -82,7 +82,7 @@ std::string_view foreign_format(std::string_view sample) {
 // Returns a command that prints a table of the SQL dump; empty if the sample is no such dump.
 std::string_view sql_dump_advice(std::string_view sample) {
   const auto starts = [&](std::initializer_list<std::string_view> words) {
-    const auto fits = [&](auto w) { return equal_ignoring_case(sample.substr(0, w.size()), w); };
+    const auto fits = [&](auto w) { return is_word(sample.substr(0, w.size()), to_lower(w)); };
     return std::ranges::any_of(words, fits);
   };
   if (sample.find(";\n") == sample.npos && sample.find(";\r") == sample.npos) return {};

@@ -1,12 +1,12 @@
 #include "tools/inspect/inspection.h"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <filesystem>
 
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "connect/folder_role.h"
 #include "connect/rendezvous.h"
 #include "table/format/table_format.h"
@@ -98,8 +98,7 @@ std::string moment_text(uint64_t microseconds) {
   // Years of five digits are damage, or a clock gone mad; the number says more than a date.
   constexpr uint64_t kEndOf9999 = 253402300800'000'000;
   if (microseconds >= kEndOf9999) return fmt::format("{}us", microseconds);
-  const auto seconds = static_cast<std::time_t>(microseconds / 1'000'000);
-  return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:06}Z", fmt::gmtime(seconds), microseconds % 1'000'000);
+  return utc_text(static_cast<int64_t>(microseconds), 6);
 }
 
 Status inspect_file(Env& env, const std::string& path, const InspectionOptions& options,

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/json_quoting.h"
 #include "document/json_string.h"
 #include "document/utf8.h"
 #include "tools/io/text.h"
@@ -216,18 +217,13 @@ std::string show_json(std::string_view text, JsonStyle style) {
 }
 
 std::string json_string(std::string_view text) {
-  std::string json;
-  if (is_utf8(text)) {
-    append_json_string(text, &json);
-    return json;
-  }
+  if (is_utf8(text)) return json_quoted(text);
   std::string valid;
   for (std::size_t bad = 0; (bad = first_invalid_utf8(text)) < text.size();) {
     valid.append(text.substr(0, bad)).append("\ufffd");
     text.remove_prefix(bad + 1);
   }
-  append_json_string(valid.append(text), &json);
-  return json;
+  return json_quoted(valid.append(text));
 }
 
 }  // namespace ashlar::tools

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "base/ascii.h"
 #include "filter/text_spelling.h"
 #include "tools/io/json_text.h"
 #include "tools/io/text.h"
@@ -26,10 +27,6 @@ bool is_sign(char character) {
   return std::string_view("=<>!").find(character) != std::string_view::npos;
 }
 
-char lower(char letter) {
-  return static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-}
-
 bool continues_character(char byte) {
   return (static_cast<unsigned char>(byte) & 0xc0) == 0x80;
 }
@@ -37,7 +34,7 @@ bool continues_character(char byte) {
 }  // namespace
 
 bool QueryToken::is_word(std::string_view word) const {
-  return kind == QueryToken::Kind::kWord && std::ranges::equal(text, word, {}, lower, lower);
+  return kind == QueryToken::Kind::kWord && ashlar::is_word(text, word);
 }
 
 std::size_t QueryScanner::end_of_quoted(std::size_t at) const {
