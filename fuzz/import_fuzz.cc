@@ -9,8 +9,8 @@
 
 #include "document/json_reader.h"
 #include "fuzz.h"
+#include "tools/format/json_text.h"
 #include "tools/import/open_source.h"
-#include "tools/io/json_text.h"
 
 namespace ashlar::import_fuzz {
 

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "fuzz.h"
-#include "tools/io/json_lines.h"
+#include "tools/format/json_lines.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ashlar;

@@ -6,12 +6,12 @@
 #include <vector>
 
 #include "fuzz.h"
-#include "tools/io/backslashes.h"
-#include "tools/io/call_syntax.h"
-#include "tools/io/json_text.h"
-#include "tools/io/moments.h"
-#include "tools/io/text.h"
-#include "tools/io/words.h"
+#include "tools/format/json_text.h"
+#include "tools/format/text.h"
+#include "tools/input/backslashes.h"
+#include "tools/input/call_syntax.h"
+#include "tools/input/moments.h"
+#include "tools/input/words.h"
 
 namespace ashlar::shell_line_fuzz {
 namespace {

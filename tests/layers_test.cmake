@@ -91,7 +91,8 @@ folder_order(src/commands core data,script)
 folder_order(src/raft bridge .)
 folder_order(src/cluster model link commit span group driver control front gateway .)
 folder_order(src/server state access run admin replica,io .)
-folder_order(tools io,server query,inspect,import,migrate remote backup commands shell .)
+folder_order(tools format,backend,server input output query,inspect,import migrate remote backup
+  commands shell .)
 
 # "name: dep, dep" for each layer, in the build's order.
 file(STRINGS ${BUILD}/layers.txt built)

@@ -19,21 +19,22 @@ list(FILTER sources EXCLUDE REGEX "/server/[^/]*$")
 set(tests ${sources})
 list(FILTER tests INCLUDE REGEX "_test\\.cc$")
 list(FILTER sources EXCLUDE REGEX "(_test|main)\\.cc$")
-file(GLOB_RECURSE io_sources CONFIGURE_DEPENDS io/*.cc)
-list(FILTER io_sources EXCLUDE REGEX "_test\\.cc$")
+file(GLOB_RECURSE common_sources CONFIGURE_DEPENDS backend/*.cc format/*.cc input/*.cc output/*.cc)
+list(FILTER common_sources EXCLUDE REGEX "_test\\.cc$")
 file(GLOB_RECURSE import_sources CONFIGURE_DEPENDS import/*.cc)
 list(FILTER import_sources EXCLUDE REGEX "_test\\.cc$")
-list(REMOVE_ITEM sources ${io_sources} ${import_sources})
+list(REMOVE_ITEM sources ${common_sources} ${import_sources})
 
-# io/ and import/ are separate libraries, so that their fuzz targets do not need the whole program.
-add_library(ashlar_tools_io STATIC ${io_sources})
-target_include_directories(ashlar_tools_io PUBLIC ${root})
-target_link_libraries(ashlar_tools_io PRIVATE ashlar_flags ashlar_connect PUBLIC ashlar_api ashlar_types
-  ashlar_dep_fmt ashlar_dep_icu ashlar_dep_zlib)
-ashlar_optimize(ashlar_tools_io PROGRAMS_ONLY)
+# The lowest folders and import/ are separate libraries, so that their fuzz targets do not need the
+# whole program.
+add_library(ashlar_tools_common STATIC ${common_sources})
+target_include_directories(ashlar_tools_common PUBLIC ${root})
+target_link_libraries(ashlar_tools_common PRIVATE ashlar_flags ashlar_connect PUBLIC ashlar_api
+  ashlar_types ashlar_dep_fmt ashlar_dep_icu ashlar_dep_zlib)
+ashlar_optimize(ashlar_tools_common PROGRAMS_ONLY)
 
 add_library(ashlar_tools_import STATIC ${import_sources})
-target_link_libraries(ashlar_tools_import PRIVATE ashlar_flags PUBLIC ashlar_tools_io
+target_link_libraries(ashlar_tools_import PRIVATE ashlar_flags PUBLIC ashlar_tools_common
   ashlar_dep_icu_common)
 ashlar_optimize(ashlar_tools_import PROGRAMS_ONLY)
 

@@ -12,11 +12,11 @@
 #include "tools/commands/command.h"
 #include "tools/commands/habits.h"
 #include "tools/commands/suggestions.h"
-#include "tools/io/backslashes.h"
-#include "tools/io/exit_code.h"
-#include "tools/io/output.h"
-#include "tools/io/text.h"
-#include "tools/io/units.h"
+#include "tools/format/text.h"
+#include "tools/format/units.h"
+#include "tools/input/backslashes.h"
+#include "tools/output/exit_code.h"
+#include "tools/output/output.h"
 
 namespace ashlar::tools {
 

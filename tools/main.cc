@@ -7,7 +7,7 @@
 
 #include "tools/command_line.h"
 #include "tools/commands/session.h"
-#include "tools/io/exit_code.h"
+#include "tools/output/exit_code.h"
 #include "tools/shell/shell.h"
 
 namespace ashlar::tools {

@@ -10,7 +10,7 @@
 #include "base/utc_time.h"
 #include "care/backup_index.h"
 #include "care/commit_log.h"
-#include "tools/io/units.h"
+#include "tools/format/units.h"
 
 namespace ashlar::tools {
 

@@ -7,7 +7,7 @@
 #include "ashlar/backup.h"
 #include "care/backup.h"
 #include "care/cut_marks.h"
-#include "tools/io/output.h"
+#include "tools/output/output.h"
 
 namespace ashlar::tools {
 

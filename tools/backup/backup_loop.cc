@@ -9,7 +9,7 @@
 
 #include "base/try.h"
 #include "care/backup_status.h"
-#include "tools/io/interrupt.h"
+#include "tools/input/interrupt.h"
 
 namespace ashlar::tools {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "care/backup_pruning.h"
-#include "tools/io/output.h"
+#include "tools/output/output.h"
 #include "tools/remote/target.h"
 
 namespace ashlar::tools {

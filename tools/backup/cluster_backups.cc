@@ -15,7 +15,7 @@
 #include "care/cut_marks.h"
 #include "remote/link.h"
 #include "tools/backup/backup_loop.h"
-#include "tools/io/units.h"
+#include "tools/format/units.h"
 
 namespace ashlar::tools {
 namespace {

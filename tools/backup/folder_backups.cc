@@ -15,9 +15,9 @@
 #include "tools/backup/backup_listing.h"
 #include "tools/backup/backup_loop.h"
 #include "tools/backup/folder_upkeep.h"
-#include "tools/io/interrupt.h"
-#include "tools/io/progress_bar.h"
-#include "tools/io/units.h"
+#include "tools/format/units.h"
+#include "tools/input/interrupt.h"
+#include "tools/output/progress_bar.h"
 #include "version/file_names.h"
 
 namespace ashlar::tools {

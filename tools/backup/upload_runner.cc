@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/try.h"
-#include "tools/io/interrupt.h"
+#include "tools/input/interrupt.h"
 
 namespace ashlar::tools {
 namespace {

@@ -6,8 +6,8 @@
 #include <algorithm>
 
 #include "tools/commands/suggestions.h"
-#include "tools/io/backslashes.h"
-#include "tools/io/units.h"
+#include "tools/format/units.h"
+#include "tools/input/backslashes.h"
 #include "tools/query/query_scanner.h"
 
 namespace ashlar::tools {

@@ -21,10 +21,10 @@
 #include "tools/backup/backup_plan.h"
 #include "tools/commands/command.h"
 #include "tools/commands/session.h"
-#include "tools/io/interrupt.h"
-#include "tools/io/moments.h"
-#include "tools/io/progress_bar.h"
-#include "tools/io/units.h"
+#include "tools/format/units.h"
+#include "tools/input/interrupt.h"
+#include "tools/input/moments.h"
+#include "tools/output/progress_bar.h"
 #include "version/file_names.h"
 
 namespace ashlar::tools {

@@ -10,8 +10,8 @@
 #include "tools/commands/benchmark.h"
 #include "tools/commands/command.h"
 #include "tools/commands/session.h"
-#include "tools/io/interrupt.h"
-#include "tools/io/units.h"
+#include "tools/format/units.h"
+#include "tools/input/interrupt.h"
 
 namespace ashlar::tools {
 

@@ -6,7 +6,7 @@
 
 #include "base/hex.h"
 #include "base/try.h"
-#include "tools/io/interrupt.h"
+#include "tools/input/interrupt.h"
 
 namespace ashlar::tools {
 

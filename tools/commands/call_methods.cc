@@ -9,8 +9,8 @@
 #include "base/ascii.h"
 #include "base/try.h"
 #include "tools/commands/suggestions.h"
-#include "tools/io/backslashes.h"
-#include "tools/io/words.h"
+#include "tools/input/backslashes.h"
+#include "tools/input/words.h"
 
 namespace ashlar::tools {
 

@@ -8,12 +8,12 @@
 #include "base/try.h"
 #include "tools/commands/call_methods.h"
 #include "tools/commands/session.h"
-#include "tools/io/backslashes.h"
-#include "tools/io/call_syntax.h"
-#include "tools/io/json_text.h"
-#include "tools/io/text.h"
-#include "tools/io/units.h"
-#include "tools/io/words.h"
+#include "tools/format/json_text.h"
+#include "tools/format/text.h"
+#include "tools/format/units.h"
+#include "tools/input/backslashes.h"
+#include "tools/input/call_syntax.h"
+#include "tools/input/words.h"
 #include "tools/query/query_grammar.h"
 
 namespace ashlar::tools {

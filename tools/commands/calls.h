@@ -1,5 +1,5 @@
 // Library calls typed into the shell, such as db.set("user:1", {"age": 30}, ttl=3600). Each runs
-// the command that does the same. tools/io/call_syntax.h has the syntax.
+// the command that does the same. tools/input/call_syntax.h has the syntax.
 #pragma once
 
 #include <string_view>

@@ -6,11 +6,11 @@
 #include "tools/commands/command.h"
 #include "tools/commands/server_data.h"
 #include "tools/commands/session.h"
-#include "tools/io/interrupt.h"
-#include "tools/io/json_text.h"
-#include "tools/io/progress_bar.h"
-#include "tools/io/statistics_table.h"
-#include "tools/io/units.h"
+#include "tools/format/json_text.h"
+#include "tools/format/units.h"
+#include "tools/input/interrupt.h"
+#include "tools/output/progress_bar.h"
+#include "tools/output/statistics_table.h"
 
 namespace ashlar::tools {
 

@@ -6,8 +6,8 @@
 
 #include "tools/commands/arguments.h"
 #include "tools/commands/session.h"
-#include "tools/io/output_file.h"
-#include "tools/io/row_printer.h"
+#include "tools/output/output_file.h"
+#include "tools/output/row_printer.h"
 
 namespace ashlar::tools {
 

@@ -5,7 +5,7 @@
 #include "tools/commands/command.h"
 #include "tools/commands/session.h"
 #include "tools/commands/value_argument.h"
-#include "tools/io/json_text.h"
+#include "tools/format/json_text.h"
 
 namespace ashlar::tools {
 

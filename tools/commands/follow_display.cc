@@ -9,7 +9,7 @@
 #include <csignal>
 #include <utility>
 
-#include "tools/io/units.h"
+#include "tools/format/units.h"
 
 namespace ashlar::tools {
 namespace {

@@ -5,9 +5,9 @@
 #include <optional>
 #include <string>
 
-#include "tools/io/output.h"
-#include "tools/io/progress_bar.h"
 #include "tools/migrate/follower.h"
+#include "tools/output/output.h"
+#include "tools/output/progress_bar.h"
 
 namespace ashlar::tools {
 

@@ -7,8 +7,8 @@
 #include <initializer_list>
 
 #include "filter/filter.h"
-#include "tools/io/units.h"
-#include "tools/io/words.h"
+#include "tools/format/units.h"
+#include "tools/input/words.h"
 #include "tools/query/query_grammar.h"
 #include "tools/query/query_scanner.h"
 

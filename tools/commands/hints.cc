@@ -9,8 +9,8 @@
 
 #include "filter/filter.h"
 #include "tools/import/aof_files.h"
-#include "tools/io/backslashes.h"
-#include "tools/io/words.h"
+#include "tools/input/backslashes.h"
+#include "tools/input/words.h"
 #include "tools/query/query_grammar.h"
 #include "tools/query/query_scanner.h"
 

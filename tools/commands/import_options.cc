@@ -8,8 +8,8 @@
 #include "base/ascii.h"
 #include "base/try.h"
 #include "remote/settings.h"
+#include "tools/format/text.h"
 #include "tools/import/document_keys.h"
-#include "tools/io/text.h"
 
 namespace ashlar::tools {
 namespace {

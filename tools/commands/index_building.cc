@@ -5,8 +5,8 @@
 #include <future>
 
 #include "base/try.h"
-#include "tools/io/interrupt.h"
-#include "tools/io/progress_bar.h"
+#include "tools/input/interrupt.h"
+#include "tools/output/progress_bar.h"
 
 namespace ashlar::tools {
 

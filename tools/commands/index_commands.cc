@@ -7,11 +7,11 @@
 #include "tools/commands/hints.h"
 #include "tools/commands/index_building.h"
 #include "tools/commands/session.h"
-#include "tools/io/json_lines.h"
-#include "tools/io/json_text.h"
-#include "tools/io/row_printer.h"
-#include "tools/io/text.h"
-#include "tools/io/units.h"
+#include "tools/format/json_lines.h"
+#include "tools/format/json_text.h"
+#include "tools/format/text.h"
+#include "tools/format/units.h"
+#include "tools/output/row_printer.h"
 #include "tools/query/query_grammar.h"
 
 namespace ashlar::tools {

@@ -4,9 +4,9 @@
 
 #include "base/try.h"
 #include "tools/commands/index_building.h"
-#include "tools/io/index_lines.h"
-#include "tools/io/interrupt.h"
-#include "tools/io/text.h"
+#include "tools/format/text.h"
+#include "tools/import/index_lines.h"
+#include "tools/input/interrupt.h"
 
 namespace ashlar::tools {
 namespace {

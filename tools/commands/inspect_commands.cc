@@ -5,8 +5,8 @@
 #include "env/posix/posix_env.h"
 #include "tools/commands/command.h"
 #include "tools/commands/session.h"
+#include "tools/format/json_text.h"
 #include "tools/inspect/inspection.h"
-#include "tools/io/json_text.h"
 
 namespace ashlar::tools {
 

@@ -11,11 +11,11 @@
 #include "tools/commands/hints.h"
 #include "tools/commands/session.h"
 #include "tools/commands/value_argument.h"
-#include "tools/io/json_lines.h"
-#include "tools/io/json_text.h"
-#include "tools/io/text.h"
-#include "tools/io/units.h"
-#include "tools/io/words.h"
+#include "tools/format/json_lines.h"
+#include "tools/format/json_text.h"
+#include "tools/format/text.h"
+#include "tools/format/units.h"
+#include "tools/input/words.h"
 
 namespace ashlar::tools {
 

@@ -6,9 +6,9 @@
 #include "base/try.h"
 #include "tools/commands/command.h"
 #include "tools/commands/session.h"
-#include "tools/io/moments.h"
-#include "tools/io/text.h"
-#include "tools/io/units.h"
+#include "tools/format/text.h"
+#include "tools/format/units.h"
+#include "tools/input/moments.h"
 
 namespace ashlar::tools {
 

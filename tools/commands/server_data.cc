@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "base/try.h"
-#include "tools/io/interrupt.h"
-#include "tools/io/json_lines.h"
-#include "tools/io/text.h"
-#include "tools/io/words.h"
+#include "tools/format/json_lines.h"
+#include "tools/format/text.h"
+#include "tools/input/interrupt.h"
+#include "tools/input/words.h"
 #include "types/elements.h"
 #include "types/function_libraries.h"
 

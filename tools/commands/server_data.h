@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "tools/commands/session.h"
-#include "tools/io/output_file.h"
+#include "tools/output/output_file.h"
 
 namespace ashlar::tools {
 

@@ -16,12 +16,12 @@
 #include "base/try.h"
 #include "connect/connected_database.h"
 #include "connect/shared_folder.h"
+#include "tools/backend/folder_backend.h"
 #include "tools/commands/hints.h"
 #include "tools/commands/statement.h"
-#include "tools/io/exit_code.h"
-#include "tools/io/folder_backend.h"
-#include "tools/io/interrupt.h"
-#include "tools/io/words.h"
+#include "tools/input/interrupt.h"
+#include "tools/input/words.h"
+#include "tools/output/exit_code.h"
 #include "tools/remote/remote_backend.h"
 
 namespace ashlar::tools {

@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "ashlar/database.h"
+#include "tools/backend/backend.h"
+#include "tools/backend/idle_handover.h"
 #include "tools/commands/command.h"
 #include "tools/commands/dialect.h"
-#include "tools/io/backend.h"
-#include "tools/io/idle_handover.h"
-#include "tools/io/output.h"
+#include "tools/output/output.h"
 #include "tools/remote/target.h"
 
 namespace ashlar::tools {

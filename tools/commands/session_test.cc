@@ -5,7 +5,7 @@
 #include <filesystem>
 #include <string>
 
-#include "tools/io/exit_code.h"
+#include "tools/output/exit_code.h"
 
 namespace ashlar::tools {
 namespace {

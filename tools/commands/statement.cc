@@ -11,8 +11,8 @@
 #include "tools/commands/habits.h"
 #include "tools/commands/session.h"
 #include "tools/commands/suggestions.h"
-#include "tools/io/backslashes.h"
-#include "tools/io/words.h"
+#include "tools/input/backslashes.h"
+#include "tools/input/words.h"
 #include "tools/query/query_grammar.h"
 
 namespace ashlar::tools {

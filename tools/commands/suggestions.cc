@@ -7,7 +7,7 @@
 
 #include "base/ascii.h"
 #include "tools/commands/command.h"
-#include "tools/io/backslashes.h"
+#include "tools/input/backslashes.h"
 
 namespace ashlar::tools {
 

@@ -5,8 +5,8 @@
 #include "base/limits.h"
 #include "base/try.h"
 #include "tools/commands/habits.h"
-#include "tools/io/input_file.h"
-#include "tools/io/json_text.h"
+#include "tools/format/json_text.h"
+#include "tools/input/input_file.h"
 
 namespace ashlar::tools {
 

@@ -17,11 +17,11 @@
 #include "base/try.h"
 #include "tools/commands/command.h"
 #include "tools/commands/session.h"
-#include "tools/io/interrupt.h"
-#include "tools/io/json_lines.h"
-#include "tools/io/json_text.h"
-#include "tools/io/text.h"
-#include "tools/io/words.h"
+#include "tools/format/json_lines.h"
+#include "tools/format/json_text.h"
+#include "tools/format/text.h"
+#include "tools/input/interrupt.h"
+#include "tools/input/words.h"
 
 namespace ashlar::tools {
 

@@ -12,11 +12,11 @@
 #include "base/try.h"
 #include "document/json_reader.h"
 #include "document/json_text.h"
+#include "tools/format/csv_text.h"
+#include "tools/format/json_text.h"
+#include "tools/format/units.h"
 #include "tools/import/cell_number.h"
 #include "tools/import/document_keys.h"
-#include "tools/io/csv_text.h"
-#include "tools/io/json_text.h"
-#include "tools/io/units.h"
 
 namespace ashlar::tools {
 namespace {

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "tools/import/entry_source.h"
 #include "tools/import/source_options.h"
 #include "tools/import/text_input.h"
-#include "tools/io/entry_source.h"
 
 namespace ashlar::tools {
 

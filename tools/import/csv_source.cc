@@ -9,13 +9,13 @@
 #include "base/ascii.h"
 #include "base/try.h"
 #include "document/utf8.h"
+#include "tools/format/units.h"
 #include "tools/import/csv_columns.h"
 #include "tools/import/csv_layout.h"
 #include "tools/import/csv_rows.h"
 #include "tools/import/document_keys.h"
 #include "tools/import/key_survey.h"
-#include "tools/io/interrupt.h"
-#include "tools/io/units.h"
+#include "tools/input/interrupt.h"
 
 namespace ashlar::tools {
 namespace {

@@ -3,9 +3,9 @@
 
 #include <memory>
 
+#include "tools/import/entry_source.h"
 #include "tools/import/source_options.h"
 #include "tools/import/text_input.h"
-#include "tools/io/entry_source.h"
 
 namespace ashlar::tools {
 

@@ -7,7 +7,7 @@
 
 #include "base/ascii.h"
 #include "document/json_number.h"
-#include "tools/io/text.h"
+#include "tools/format/text.h"
 
 namespace ashlar::tools {
 namespace {

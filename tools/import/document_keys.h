@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "tools/import/entry_source.h"
 #include "tools/import/source_options.h"
-#include "tools/io/entry_source.h"
 
 namespace ashlar::tools {
 

@@ -4,7 +4,7 @@
 #include <array>
 
 #include "document/utf8.h"
-#include "tools/io/json_text.h"
+#include "tools/format/json_text.h"
 
 namespace ashlar::tools {
 namespace {

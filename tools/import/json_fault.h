@@ -3,8 +3,8 @@
 
 #include <string_view>
 
+#include "tools/format/json_text.h"
 #include "tools/import/text_input.h"
-#include "tools/io/json_text.h"
 
 namespace ashlar::tools {
 

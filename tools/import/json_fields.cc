@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "tools/io/json_text.h"
+#include "tools/format/json_text.h"
 
 namespace ashlar::tools {
 

@@ -8,11 +8,11 @@
 
 #include "base/ascii.h"
 #include "base/try.h"
+#include "tools/format/json_text.h"
+#include "tools/format/units.h"
 #include "tools/import/document_keys.h"
 #include "tools/import/json_fields.h"
 #include "tools/import/wrapped_array.h"
-#include "tools/io/json_text.h"
-#include "tools/io/units.h"
 
 namespace ashlar::tools {
 namespace {

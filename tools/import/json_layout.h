@@ -1,9 +1,9 @@
 // Decides whether a file that is one JSON object is a document, or holds the documents.
 #pragma once
 
+#include "tools/import/entry_source.h"
 #include "tools/import/source_options.h"
 #include "tools/import/text_input.h"
-#include "tools/io/entry_source.h"
 
 namespace ashlar::tools {
 

@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "tools/format/json_text.h"
+#include "tools/import/entry_source.h"
 #include "tools/import/json_scanner.h"
 #include "tools/import/source_options.h"
-#include "tools/io/entry_source.h"
-#include "tools/io/json_text.h"
 
 namespace ashlar::tools {
 

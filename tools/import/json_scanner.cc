@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/try.h"
-#include "tools/io/input_file.h"
+#include "tools/input/input_file.h"
 
 namespace ashlar::tools {
 namespace {

@@ -8,7 +8,10 @@
 
 #include "base/try.h"
 #include "document/json_reader.h"
+#include "tools/format/collection_json.h"
+#include "tools/format/json_text.h"
 #include "tools/import/document_keys.h"
+#include "tools/import/index_lines.h"
 #include "tools/import/json_fault.h"
 #include "tools/import/json_fields.h"
 #include "tools/import/json_key_fields.h"
@@ -16,10 +19,7 @@
 #include "tools/import/key_survey.h"
 #include "tools/import/mongo_values.h"
 #include "tools/import/wrapped_array.h"
-#include "tools/io/collection_json.h"
-#include "tools/io/index_lines.h"
-#include "tools/io/interrupt.h"
-#include "tools/io/json_text.h"
+#include "tools/input/interrupt.h"
 
 namespace ashlar::tools {
 namespace {

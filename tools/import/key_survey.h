@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "ashlar/status.h"
-#include "tools/io/repeated_keys.h"
+#include "tools/import/repeated_keys.h"
 
 namespace ashlar::tools {
 

@@ -8,9 +8,9 @@
 #include "base/base64.h"
 #include "document/json_number.h"
 #include "document/timestamp.h"
-#include "tools/io/json_text.h"
-#include "tools/io/text.h"
-#include "tools/io/units.h"
+#include "tools/format/json_text.h"
+#include "tools/format/text.h"
+#include "tools/format/units.h"
 
 namespace ashlar::tools {
 namespace {

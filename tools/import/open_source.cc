@@ -8,6 +8,7 @@
 
 #include "base/ascii.h"
 #include "base/try.h"
+#include "tools/format/json_text.h"
 #include "tools/import/aof_files.h"
 #include "tools/import/csv_source.h"
 #include "tools/import/gunzip.h"
@@ -16,7 +17,6 @@
 #include "tools/import/json_source.h"
 #include "tools/import/rdb_source.h"
 #include "tools/import/transcode.h"
-#include "tools/io/json_text.h"
 
 namespace ashlar::tools {
 namespace {

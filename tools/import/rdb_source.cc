@@ -12,8 +12,8 @@
 #include "base/limits.h"
 #include "base/try.h"
 #include "tools/import/aof_files.h"
-#include "tools/io/interrupt.h"
-#include "tools/io/left_out.h"
+#include "tools/import/left_out.h"
+#include "tools/input/interrupt.h"
 #include "types/rdb_value.h"
 #include "types/server_keys.h"
 

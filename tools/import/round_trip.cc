@@ -4,9 +4,9 @@
 
 #include "document/json_reader.h"
 #include "document/json_string.h"
+#include "tools/format/csv_text.h"
+#include "tools/format/json_text.h"
 #include "tools/import/document_keys.h"
-#include "tools/io/csv_text.h"
-#include "tools/io/json_text.h"
 
 namespace ashlar::tools {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "tools/import/column_survey.h"
-#include "tools/io/csv_writer.h"
+#include "tools/output/csv_writer.h"
 
 namespace ashlar::tools {
 

@@ -8,7 +8,7 @@
 #include "base/try.h"
 #include "tools/import/document_keys.h"
 #include "tools/import/json_scanner.h"
-#include "tools/io/input_file.h"
+#include "tools/input/input_file.h"
 
 namespace ashlar::tools {
 namespace {

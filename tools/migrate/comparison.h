@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <functional>
 
-#include "tools/io/entry_source.h"
+#include "tools/import/entry_source.h"
 #include "tools/migrate/dataset.h"
 
 namespace ashlar::tools::migrate {

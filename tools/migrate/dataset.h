@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/io/backend.h"
+#include "tools/backend/backend.h"
 #include "tools/migrate/key_count.h"
 #include "tools/migrate/key_reader.h"
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/try.h"
-#include "tools/io/folder_backend.h"
+#include "tools/backend/folder_backend.h"
 #include "tools/migrate/dataset.h"
 #include "types/string_value.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/try.h"
-#include "tools/io/units.h"
+#include "tools/format/units.h"
 #include "types/server_keys.h"
 
 namespace ashlar::tools::migrate {

@@ -10,7 +10,7 @@
 #include <set>
 #include <string>
 
-#include "tools/io/interrupt.h"
+#include "tools/input/interrupt.h"
 #include "tools/migrate/change_collector.h"
 #include "tools/migrate/key_copier.h"
 #include "tools/migrate/target_claim.h"

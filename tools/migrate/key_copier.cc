@@ -4,7 +4,7 @@
 
 #include "base/limits.h"
 #include "base/try.h"
-#include "tools/io/server_key_importer.h"
+#include "tools/import/server_key_importer.h"
 
 namespace ashlar::tools::migrate {
 namespace {

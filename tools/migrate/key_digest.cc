@@ -8,7 +8,7 @@
 #include "base/coding.h"
 #include "base/hash.h"
 #include "base/try.h"
-#include "tools/io/interrupt.h"
+#include "tools/input/interrupt.h"
 
 namespace ashlar::tools::migrate {
 namespace {

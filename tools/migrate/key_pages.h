@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/io/json_lines.h"
+#include "tools/format/json_lines.h"
 #include "tools/migrate/replies.h"
 
 namespace ashlar::tools::migrate {

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/try.h"
-#include "tools/io/server_groups.h"
+#include "tools/backend/server_groups.h"
 
 namespace ashlar::tools::migrate {
 namespace {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/io/left_out.h"
+#include "tools/import/left_out.h"
 #include "tools/migrate/key_pages.h"
 #include "tools/migrate/page_queue.h"
 #include "tools/migrate/source_node.h"

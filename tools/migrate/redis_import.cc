@@ -6,9 +6,9 @@
 
 #include "base/limits.h"
 #include "base/try.h"
-#include "tools/io/index_lines.h"
-#include "tools/io/interrupt.h"
-#include "tools/io/units.h"
+#include "tools/format/units.h"
+#include "tools/import/index_lines.h"
+#include "tools/input/interrupt.h"
 #include "tools/migrate/key_count.h"
 
 namespace ashlar::tools::migrate {

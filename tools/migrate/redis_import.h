@@ -10,8 +10,8 @@
 
 #include "client/connection.h"
 #include "net/tls.h"
-#include "tools/io/entry_source.h"
-#include "tools/io/left_out.h"
+#include "tools/import/entry_source.h"
+#include "tools/import/left_out.h"
 #include "tools/migrate/key_reader.h"
 #include "tools/migrate/survey.h"
 

@@ -7,7 +7,7 @@
 
 #include "base/try.h"
 #include "remote/server_errors.h"
-#include "tools/io/interrupt.h"
+#include "tools/input/interrupt.h"
 
 namespace ashlar::tools::migrate {
 namespace {

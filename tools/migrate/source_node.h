@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/router.h"
-#include "tools/io/left_out.h"
+#include "tools/import/left_out.h"
 #include "tools/migrate/replies.h"
 #include "tools/migrate/survey.h"
 

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "client/connection.h"
-#include "tools/io/entry_source.h"
-#include "tools/io/left_out.h"
+#include "tools/import/entry_source.h"
+#include "tools/import/left_out.h"
 #include "tools/migrate/cluster_layout.h"
 
 namespace ashlar::tools::migrate {

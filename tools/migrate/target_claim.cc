@@ -8,7 +8,7 @@
 
 #include "base/hash.h"
 #include "base/try.h"
-#include "tools/io/units.h"
+#include "tools/format/units.h"
 #include "types/server_keys.h"
 
 namespace ashlar::tools::migrate {

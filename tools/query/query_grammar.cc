@@ -9,8 +9,8 @@
 #include <set>
 
 #include "base/try.h"
-#include "tools/io/json_text.h"
-#include "tools/io/units.h"
+#include "tools/format/json_text.h"
+#include "tools/format/units.h"
 #include "tools/query/query_scanner.h"
 
 namespace ashlar::tools {

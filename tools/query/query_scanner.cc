@@ -7,9 +7,9 @@
 
 #include "base/ascii.h"
 #include "filter/text_spelling.h"
-#include "tools/io/json_text.h"
-#include "tools/io/text.h"
-#include "tools/io/words.h"
+#include "tools/format/json_text.h"
+#include "tools/format/text.h"
+#include "tools/input/words.h"
 
 namespace ashlar::tools {
 

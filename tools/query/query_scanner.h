@@ -39,7 +39,7 @@ class QueryScanner {
   Status expect_word(std::string_view word);
 
   // A key, prefix or name: up to the next blank, with quotes and escapes as the shell has them
-  // (tools/io/words.h).
+  // (tools/input/words.h).
   Result<std::string> take_shell_word(std::string_view what);
   // A JSON value; a string may also stand in single quotes.
   Result<std::string> take_json(std::string_view what);

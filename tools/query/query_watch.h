@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
-#include "tools/io/interrupt.h"
-#include "tools/io/progress_bar.h"
+#include "tools/input/interrupt.h"
+#include "tools/output/progress_bar.h"
 
 namespace ashlar::tools {
 

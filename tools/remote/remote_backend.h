@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "remote/server.h"
-#include "tools/io/backend.h"
+#include "tools/backend/backend.h"
 
 namespace ashlar::tools::on_server {
 

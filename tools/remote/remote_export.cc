@@ -10,7 +10,7 @@
 #include "base/try.h"
 #include "remote/paged_cursor.h"
 #include "remote/server_errors.h"
-#include "tools/io/server_groups.h"
+#include "tools/backend/server_groups.h"
 #include "tools/migrate/key_pages.h"
 #include "tools/migrate/source_node.h"
 #include "tools/migrate/survey.h"

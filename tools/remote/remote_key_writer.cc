@@ -13,7 +13,7 @@
 #include "client/address_book.h"
 #include "remote/server_errors.h"
 #include "resp/numbers.h"
-#include "tools/io/interrupt.h"
+#include "tools/input/interrupt.h"
 #include "tools/remote/redis_groups.h"
 #include "tools/remote/remote_backend.h"
 #include "types/hash.h"

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "client/connection.h"
-#include "tools/io/backend.h"
+#include "tools/backend/backend.h"
 
 namespace ashlar::tools::on_server {
 

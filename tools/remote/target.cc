@@ -11,7 +11,7 @@
 #include "connect/folder_server.h"
 #include "connect/shared_folder.h"
 #include "env/posix/posix_env.h"
-#include "tools/io/interrupt.h"
+#include "tools/input/interrupt.h"
 #include "version/file_names.h"
 
 namespace ashlar::tools {

@@ -6,7 +6,7 @@
 #include "tools/commands/command.h"
 #include "tools/commands/query_completion.h"
 #include "tools/commands/session.h"
-#include "tools/io/words.h"
+#include "tools/input/words.h"
 
 namespace ashlar::tools {
 

@@ -4,8 +4,8 @@
 
 #include "tools/commands/calls.h"
 #include "tools/commands/command.h"
-#include "tools/io/call_syntax.h"
-#include "tools/io/words.h"
+#include "tools/input/call_syntax.h"
+#include "tools/input/words.h"
 #include "tools/query/query_scanner.h"
 
 namespace ashlar::tools {

@@ -12,7 +12,7 @@
 #include <filesystem>
 #include <system_error>
 
-#include "tools/io/interrupt.h"
+#include "tools/input/interrupt.h"
 #include "tools/shell/completion.h"
 
 namespace ashlar::tools {

@@ -3,11 +3,11 @@
 #include "base/try.h"
 #include "tools/commands/calls.h"
 #include "tools/import/transcode.h"
-#include "tools/io/call_syntax.h"
-#include "tools/io/exit_code.h"
-#include "tools/io/input_file.h"
-#include "tools/io/interrupt.h"
-#include "tools/io/words.h"
+#include "tools/input/call_syntax.h"
+#include "tools/input/input_file.h"
+#include "tools/input/interrupt.h"
+#include "tools/input/words.h"
+#include "tools/output/exit_code.h"
 #include "tools/shell/shell.h"
 
 namespace ashlar::tools {

@@ -6,9 +6,9 @@
 #include <cstdlib>
 
 #include "client/url.h"
-#include "tools/io/exit_code.h"
-#include "tools/io/interrupt.h"
-#include "tools/io/words.h"
+#include "tools/input/interrupt.h"
+#include "tools/input/words.h"
+#include "tools/output/exit_code.h"
 #include "tools/shell/continuation.h"
 #include "tools/shell/line_editor.h"
 
