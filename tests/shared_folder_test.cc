@@ -1,6 +1,7 @@
 // Processes share a folder through connect(), while holders close, stop and are killed.
 #include <gtest/gtest.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -10,7 +11,10 @@
 #include <map>
 
 #include "ashlar/database.h"
+#include "base/release.h"
 #include "base/try.h"
+#include "connect/rendezvous.h"
+#include "connect/wire.h"
 #include "support/child_process.h"
 #include "support/expect.h"
 #include "support/random.h"
@@ -214,6 +218,54 @@ TEST_F(SharedFolder, ADeadGuestLeavesNothingOpen) {
   EXPECT_TRUE(eventually(
       [&] { return db->statistics().open_snapshots + db->statistics().open_transactions == 0; }));
   EXPECT_FALSE(*db->exists("k"));
+}
+
+TEST_F(SharedFolder, AnOlderHolderIsRefusedByName) {
+  const auto locked = Database::open(path, options.database).value();
+  const auto listener = sharing::Rendezvous::open(path).value()->listen().value();
+  const auto refusal_after = [&](const sharing::Reply& welcome) {
+    auto guest = std::async(std::launch::async, [&] { return Database::connect(path).status(); });
+    int accepted = -1;
+    EXPECT_TRUE(
+        eventually([&] { return (accepted = ::accept(listener.get(), nullptr, nullptr)) >= 0; }));
+    sharing::Channel channel(sharing::PrivateDescriptor([&] { return accepted; }));
+    sharing::Request greeting;
+    EXPECT_OK(sharing::decode(channel.receive().value_or(""), &greeting));
+    EXPECT_EQ(greeting.call.key, release_name());
+    EXPECT_NE(greeting.scan, 0U);  // which releases before 0.6.0 do not understand
+    sharing::encode(welcome, channel.compose());
+    EXPECT_OK(channel.send());
+    const Status refused = guest.get();
+    EXPECT_CODE(refused, kUnsupported);
+    return refused;
+  };
+  const std::string holder = "process " + std::to_string(::getpid()) + ", which holds " + path;
+  EXPECT_TRUE(mentions(refusal_after({.status = rpc::mismatched_call()}),
+                       holder + ", runs a release before 0.6.0"));
+  EXPECT_TRUE(mentions(refusal_after({.answer = std::string("0.5.9")}), "runs release 0.5.9"));
+  EXPECT_TRUE(mentions(refusal_after({.status = Status::unsupported("too old")}), ": too old"));
+}
+
+TEST_F(SharedFolder, AnOlderGuestIsRefusedByName) {
+  constexpr uint64_t kSession = 1;
+  const auto holder = connect();
+  const auto place = sharing::Rendezvous::open(path).value();
+  const auto channel = place->dial(1min).value();
+  const auto greet_as = [&](std::string_view release) {
+    sharing::encode(sharing::Request{.session = kSession, .call = {.key = release}},
+                    channel->compose());
+    EXPECT_OK(channel->send());
+    Result<std::string_view> message = channel->receive();
+    while (message.ok() && message->empty()) message = channel->receive();  // heartbeats
+    sharing::Reply reply;
+    EXPECT_OK(sharing::decode(message.value_or(""), &reply));
+    return reply;
+  };
+  EXPECT_TRUE(mentions(greet_as("").status, "runs a release before 0.6.0"));
+  place->set(sharing::Rendezvous::guest_mark(kSession), true);
+  EXPECT_TRUE(mentions(greet_as("0.5.9").status, "runs release 0.5.9"));
+  EXPECT_OK(greet_as("").status);  // as 0.6.0 does
+  EXPECT_EQ(std::get<std::string>(greet_as(release_name()).answer), release_name());
 }
 
 TEST_F(SharedFolder, OpenStaysExclusive) {

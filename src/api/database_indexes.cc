@@ -65,7 +65,7 @@ Status Database::create_index(std::string_view name, const IndexOptions& options
   Status limits = parse_limited_filter(options.where).status();
   if (limits.is(StatusCode::kTooLarge)) return limits;
   if (engine_ != nullptr && !options.collation.empty()) ASHLAR_TRY(require_icu("a collation"));
-  // Stored as a locale, which older releases can read.
+  // A stored definition names its collation by the locale.
   IndexOptions stored = options;
   stored.collation = locale_of_collation(options.collation);
   stored.exist_ok = false;

@@ -15,7 +15,6 @@
 #include "query/listed_keys.h"
 #include "query/query_calls.h"
 #include "query/time_forms.h"
-#include "query/update_text.h"
 #include "txn/range_cursor.h"
 #include "txn/range_handle.h"
 
@@ -77,43 +76,17 @@ Changed change_in(TransactionState& state, const rpc::Call& call) {
                                                                     : updated;
 }
 
-// The caller has found the arguments sound, so an older release has refused what it does not know.
-Status explain_refusal(const rpc::Call& call, const Status& status) {
-  constexpr std::string_view kSigns[] = {
-      "filter: ", "expected a comparison", "expected in,", "[*]", "'RETURNING'",
-      "'nocase'", "is not understood"};
-  const auto is_shown = [&](std::string_view sign) {
-    return status.message().find(sign) != sign.npos;
-  };
-  const bool may_be_old =
-      status.is(StatusCode::kInvalidArgument) || status.is(StatusCode::kUnsupported);
-  if (!may_be_old || std::ranges::none_of(kSigns, is_shown) ||
-      !QuerySpec::make(call.key, call.value, *call.query).ok() ||
-      (call.grouping != nullptr && !GroupingSpec::make(*call.grouping).ok()) ||
-      (call.method == Method::kDistinct && call.operand.find("[*]") != call.operand.npos) ||
-      ((call.method == Method::kUpdateWhere || call.method == Method::kUpdateOne) &&
-       !parse_update(call.operand).ok()))
-    return status;
-  return Status::unsupported(
-      "the server or the folder's holder runs an older release, which lacks update_one, "
-      "count_by, $key, $ieq and nocase; upgrade it");
-}
-
 template <typename Outcome>
 Outcome run_through(rpc::Delegate& delegate, const rpc::Call& call) {
-  Outcome outcome = [&]() -> Outcome {
-    if constexpr (kIsRange<Outcome>) {
-      return delegate.open<Outcome>(call);
-    } else if constexpr (std::is_same_v<Outcome, Changed>) {
-      if (call.method != Method::kDeleteWhere) return delegate.ask<rpc::Updated>(call);
-      ASHLAR_TRY_ASSIGN(const uint64_t deleted, delegate.ask<uint64_t>(call));
-      return rpc::Updated{deleted};
-    } else {
-      return delegate.ask<std::remove_cvref_t<decltype(*std::declval<Outcome>())>>(call);
-    }
-  }();
-  return outcome.status().ok() ? std::move(outcome)
-                               : Outcome(explain_refusal(call, outcome.status()));
+  if constexpr (kIsRange<Outcome>) {
+    return delegate.open<Outcome>(call);
+  } else if constexpr (std::is_same_v<Outcome, Changed>) {
+    if (call.method != Method::kDeleteWhere) return delegate.ask<rpc::Updated>(call);
+    ASHLAR_TRY_ASSIGN(const uint64_t deleted, delegate.ask<uint64_t>(call));
+    return rpc::Updated{deleted};
+  } else {
+    return delegate.ask<std::remove_cvref_t<decltype(*std::declval<Outcome>())>>(call);
+  }
 }
 
 template <typename Outcome>

@@ -7,6 +7,7 @@
 #include "ashlar/size.h"
 #include "base/head_mark.h"
 #include "base/key_space.h"
+#include "base/release.h"
 #include "txn/range_cursor.h"
 
 namespace ashlar::sharing {
@@ -152,11 +153,6 @@ Result<rpc::Commits> commits_after(const Database& database, const Call& call) {
   return page;
 }
 
-Status take_turn(Engine& engine, int64_t ms) {
-  ms > 0 ? engine.go_first(std::chrono::milliseconds(ms)) : engine.end_turn();
-  return {};
-}
-
 Result<Answer> maintain(Database& database, const Call& call) {
   switch (call.method) {
     case Method::kCreateIndex:
@@ -189,10 +185,8 @@ Result<Answer> maintain(Database& database, const Call& call) {
       return answer_of(token_at(database, call.snapshot));
     case Method::kChanges:
       return answer_of(commits_after(database, call));
-    case Method::kGoFirst:
-      return answer_of(take_turn(DatabaseInternals::engine(database), call.number));
     case Method::kPing:
-      return Answer();
+      return Answer(std::string(release_name()));
     default:
       return rpc::mismatched_call();
   }

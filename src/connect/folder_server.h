@@ -22,7 +22,7 @@ std::optional<client::Url> read_url_file(const std::string& folder);
 Result<std::shared_ptr<remote::Endpoint>> reach_server_socket(
     const std::shared_ptr<Rendezvous>& place, std::chrono::milliseconds timeout);
 
-// Through the URL of a server without that socket, as in release 0.2.0. The folder is locked.
+// Through the URL of a server with --folder-socket false. The folder is locked.
 // remote::unreachable() unless a running server holds it.
 Result<std::shared_ptr<remote::Endpoint>> reach_folder_server(
     const std::shared_ptr<Rendezvous>& place, const ConnectOptions& options);

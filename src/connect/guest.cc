@@ -52,8 +52,7 @@ class GuestCursor final : public DocumentCursor {
   static rpc::Scan open_in(const std::shared_ptr<RequestQueue>& queue, const Call& call,
                            StatusCode code_of_loss, bool validates_reads) {
     auto cursor = std::make_unique<GuestCursor>(queue->link(), call, code_of_loss);
-    cursor->is_cautious_ = validates_reads && !queue->link()->takes_queues();
-    if (validates_reads && !cursor->is_cautious_) {
+    if (validates_reads) {
       cursor->scan_ = queue->begin_scan();
       cursor->queue_ = queue;
     }
@@ -99,8 +98,7 @@ class GuestCursor final : public DocumentCursor {
   }
 
   Call sized(Call call) const {
-    const uint64_t rows =
-        is_cautious_ ? remote::cautious_page_rows(rows_shown_) : std::max(first_rows_, rows_shown_);
+    const uint64_t rows = std::max(first_rows_, rows_shown_);
     call.number = static_cast<int64_t>(std::min(rows, kMaximumPageRows));
     return call;
   }
@@ -117,7 +115,6 @@ class GuestCursor final : public DocumentCursor {
   const Progress progress_;
   const StatusCode code_of_loss_;
   const uint64_t first_rows_;
-  bool is_cautious_ = false;
   std::shared_ptr<RequestQueue> queue_;  // if it reports its steps, as this scan
   uint64_t scan_ = 0;
   uint64_t rows_shown_ = 0;
@@ -153,11 +150,8 @@ class GuestTransaction final : public rpc::Delegate {
  public:
   GuestTransaction(std::shared_ptr<HolderLink> link, ReceiptSlots& slots, StatusCode code_of_loss)
       : link_(std::move(link)), slots_(slots), slot_(slots.take()), code_of_loss_(code_of_loss) {}
-  // NOLINTNEXTLINE(bugprone-exception-escape): variant::emplace cannot throw bad_variant_access
   ~GuestTransaction() override {
     if (queue_ != nullptr) queue_->release();
-    if (!has_asked_for_turn_) return;
-    best_effort([this] { static_cast<void>(link_->run(0, {.method = Method::kGoFirst}).ok()); });
   }
 
   Status begin(const TransactionOptions& options, const rpc::Attempt& attempt) {
@@ -165,23 +159,14 @@ class GuestTransaction final : public rpc::Delegate {
                     .number = std::max(attempt.conflicts, 0),
                     .reverse = attempt.rebases,
                     .transaction = &options};
-    const auto turn = turn_after(attempt.conflicts);
     validates_reads_ = remote::validates_reads(options);
-    if (attempt.may_queue && turn.count() == 0 && link_->takes_queues() &&
+    if (attempt.may_queue && turn_after(attempt.conflicts).count() == 0 &&
         link_->has_idle_channel()) {
       queue_ = std::make_shared<RequestQueue>(link_, link_->new_object());
       queue_->push(call);
       return {};
     }
     ASHLAR_TRY_ASSIGN(const auto opened, rpc::value_in<rpc::Opened>(link_->run(0, call)));
-    if (opened.sequence >= kTakesQueues) link_->note_takes_queues();
-    // A holder of 0.3.0 needs a call of its own for the turn, before the transaction begins.
-    if (opened.sequence < kTakesTurns && turn.count() > 0) {
-      link_->release(opened.object);
-      ASHLAR_TRY(link_->run(0, {.method = Method::kGoFirst, .number = turn.count()}).status());
-      has_asked_for_turn_ = true;
-      return begin(options, {});
-    }
     queue_ = std::make_shared<RequestQueue>(link_, opened.object);
     return {};
   }
@@ -222,7 +207,6 @@ class GuestTransaction final : public rpc::Delegate {
   const StatusCode code_of_loss_;
   std::shared_ptr<RequestQueue> queue_;  // null until begin() has succeeded
   bool has_written_ = false;
-  bool has_asked_for_turn_ = false;
   bool validates_reads_ = false;
 };
 
@@ -251,8 +235,7 @@ Result<Transaction> Guest::begin(const TransactionOptions& options, const rpc::A
   auto transaction =
       std::make_shared<GuestTransaction>(link_, slots_, remote::code_of_loss(options));
   ASHLAR_TRY(transaction->begin(sent, attempt));
-  return remote::make_transaction(std::move(transaction), options,
-                                  attempt.may_queue && link_->takes_queues());
+  return remote::make_transaction(std::move(transaction), options, attempt.may_queue);
 }
 
 Result<Snapshot> Guest::snapshot() {

@@ -18,7 +18,7 @@ class Guest final : public Endpoint {
   Guest(std::shared_ptr<HolderLink> link, ReceiptSlots& slots, Durability durability)
       : link_(std::move(link)), slots_(slots), durability_(durability) {}
 
-  Status reach() override { return perform({.method = Method::kPing}); }
+  Status reach() override { return perform(greeting()); }
   Result<Answer> run(const Call& call) override;
   rpc::Scan scan(const Call& call) override;
   Result<Transaction> begin(const TransactionOptions& options,

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/best_effort.h"
+#include "base/release.h"
 #include "connect/saved_rows.h"
 #include "env/posix/posix_env.h"
 #include "env/posix/posix_lock.h"
@@ -75,11 +76,10 @@ class GuestService::Connection {
 
   Channel channel;
   std::shared_ptr<Session> session;
-  // The service's mutex guards these four.
+  // The service's mutex guards these three.
   uint64_t session_id = 0;
   std::chrono::steady_clock::time_point idle_since = std::chrono::steady_clock::time_point::max();
   bool is_closing = false;
-  bool is_refused = false;  // its session ends, so a last request must open nothing
   std::chrono::steady_clock::time_point next_report;
   // Of the progress report that the guest has not answered yet.
   std::atomic<std::chrono::steady_clock::time_point> asked_at{
@@ -281,8 +281,7 @@ bool GuestService::tend_connections() {
   return !connections_.empty();
 }
 
-// A guest keeps one connection, and with it its session. A guest of 0.3.0 takes a closed one for
-// the holder's end, so it loses all or none, and only while it has nothing open.
+// A guest keeps one connection, and with it its session.
 void GuestService::close_idle_connections() {
   const auto is_idle = [limit = std::chrono::steady_clock::now() - kIdleTime](
                            const Connection* each) { return each->idle_since < limit; };
@@ -292,19 +291,22 @@ void GuestService::close_idle_connections() {
   }
   for (auto& [id, own] : by_session) {
     if (own.size() == 1 || std::ranges::none_of(own, is_idle)) continue;
-    const bool is_older = !place_->is_set_by_another(Rendezvous::guest_mark(id));
-    if (!is_older) {
-      own.erase(std::ranges::max_element(own, {}, &Connection::idle_since));
-    } else if (!std::ranges::all_of(own, is_idle) || own.front()->session->has_objects()) {
-      continue;
-    }
+    own.erase(std::ranges::max_element(own, {}, &Connection::idle_since));
     for (Connection* const each : own) {
       if (!is_idle(each)) continue;
       each->is_closing = true;
-      each->is_refused = is_older;
       each->channel.stop_receiving();
     }
   }
+}
+
+// Guests of 0.4.0 to 0.6.0 name no release, and greet alike. Earlier ones set no mark.
+Status GuestService::check_release(const Request& request) const {
+  const Call& call = request.call;
+  const bool is_checked =
+      call.method == Method::kPing &&
+      (!call.key.empty() || place_->is_unset(Rendezvous::guest_mark(request.session)));
+  return is_checked ? check_peer_release("this guest of " + place_->folder(), call.key) : Status();
 }
 
 bool GuestService::has_room(const Call& call) {
@@ -339,6 +341,8 @@ Status GuestService::serve_request(Connection& connection, std::string_view mess
   if (Status decoded = decode(message, &request); !decoded.ok()) {
     return connection.send({.status = std::move(decoded)});
   }
+  if (Status accepted = check_release(request); !accepted.ok())
+    return connection.send({.status = std::move(accepted)});
   if (!has_room(request.call))
     return connection.send({.status = Status::busy("too many connections")});
   // The guest's answers to progress reports will overwrite the channel's buffer.
@@ -373,7 +377,7 @@ bool GuestService::admit(Connection& connection, const Request& request) {
   const bool is_admitted = phase_ == Phase::kServing ||
                            (phase_ == Phase::kDraining && connection.session->has_objects()) ||
                            (phase_ != Phase::kStopping && continues_cursor(request.call));
-  if (!is_admitted || connection.is_refused) return false;
+  if (!is_admitted) return false;
   ++running_calls_;
   if (continues_cursor(request.call)) ++running_page_calls_;
   connection.idle_since = std::chrono::steady_clock::time_point::max();

@@ -53,6 +53,7 @@ class GuestService {
   bool tend_connections();
   void close_idle_connections() ASHLAR_REQUIRES(mutex_);
   bool mend_files();
+  Status check_release(const Request& request) const;
   bool has_room(const Call& call);
   void save_cursors(std::chrono::seconds time);
   void serve(Connection& connection);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/best_effort.h"
+#include "base/release.h"
 #include "base/wait_limit.h"
 #include "connect/saved_rows.h"
 
@@ -35,10 +36,21 @@ bool may_commit(uint64_t object, const Call& call) {
 
 }  // namespace
 
+std::string HolderLink::holder_name() const {
+  return "process " + place_->holder_id() + ", which holds " + place_->folder();
+}
+
 Status HolderLink::naming_holder(const Status& failure) const {
   if (remote::is_unreachable(failure)) return failure;
-  return {failure.code(), "process " + place_->holder_id() + ", which holds " + place_->folder() +
-                              ": " + std::string(failure.message())};
+  return {failure.code(), holder_name() + ": " + std::string(failure.message())};
+}
+
+Status HolderLink::check_release(const Reply& welcome) const {
+  if (const auto* const release = std::get_if<std::string>(&welcome.answer))
+    return check_peer_release(holder_name() + ",", *release);
+  if (!welcome.status.is(StatusCode::kUnsupported)) return {};
+  const bool is_older = welcome.status.message() == rpc::mismatched_call().message();
+  return is_older ? check_peer_release(holder_name() + ",", {}) : naming_holder(welcome.status);
 }
 
 HolderLink::HolderLink(std::shared_ptr<Rendezvous> place, std::chrono::milliseconds timeout)
@@ -88,12 +100,15 @@ Result<HolderLink::Lease> HolderLink::add_channel(int64_t urgency) {
   // A holder that closes drops the connections that it has not accepted, without an answer.
   const auto greet = [&]() -> Result<Reply> {
     ASHLAR_TRY(channel.status());
-    encode(Request{.session = session_, .call = {.number = urgency}}, (*channel)->compose());
+    // 0.6.0 names no release, but is the first to decode `scan`, which a kPing ignores.
+    encode(Request{.session = session_, .call = greeting(urgency), .scan = 1},
+           (*channel)->compose());
     ASHLAR_TRY((*channel)->send());
     return await_reply(**channel, {});
   };
   const Result<Reply> reply = greet();
   if (channel.ok() && !reply.ok()) return naming_holder(reply.status());
+  if (reply.ok()) ASHLAR_TRY(check_release(*reply));
   const Locked lock(mutex_);
   if (reply.ok() && !reply->status.is(StatusCode::kBusy)) {
     ++in_use_;
@@ -200,6 +215,10 @@ void HolderLink::release(uint64_t object) noexcept {
     }
     if (const auto own = place_->dial(timeout_); own.ok()) send_on(**own);
   });
+}
+
+Call greeting(int64_t urgency) {
+  return {.method = Method::kPing, .key = release_name(), .number = urgency};
 }
 
 Progress progress_of(const Call& call) {

@@ -28,6 +28,7 @@ class HolderLink {
   // a failure is that of the connection:
   //   remote::unreachable()  the holder or the object is gone, and nothing was committed.
   //   kBusy                  the holder is silent, and nothing was committed.
+  //   kUnsupported           the holder's release is too old, and nothing was sent.
   //   kUncertain             the call may have committed; with kReplyLost, it no longer can.
   Result<Reply> exchange(uint64_t object, const Call& call, const Progress& progress);
   Result<Reply> exchange(Request request, const Progress& progress);
@@ -35,9 +36,6 @@ class HolderLink {
   Result<Answer> run(uint64_t object, const Call& call);
   // Does not wait for the holder.
   void release(uint64_t object) noexcept;
-  // Whether the holder takes queued requests, as far as that is known.
-  bool takes_queues() const { return takes_queues_; }
-  void note_takes_queues() { takes_queues_ = true; }
   // Whether a connection is ready that the holder has not closed.
   bool has_idle_channel();
   // For an object that a queued request opens. The holder's own numbers are lower.
@@ -58,12 +56,13 @@ class HolderLink {
   Result<Lease> take();
   Result<Lease> send(const Request& request);
   void give_back(Lease channel);
+  std::string holder_name() const;
+  Status check_release(const Reply& welcome) const;
   Status naming_holder(const Status& failure) const;
 
   const std::shared_ptr<Rendezvous> place_;
   const std::chrono::milliseconds timeout_;
   const uint64_t session_ = random_id();
-  std::atomic<bool> takes_queues_{false};
   std::atomic<uint64_t> last_object_{UINT64_MAX / 4 * 3};
   Mutex mutex_;
   std::condition_variable changed_;
@@ -75,6 +74,8 @@ class HolderLink {
   std::chrono::steady_clock::time_point returned_at_ ASHLAR_GUARDED_BY(mutex_);
 };
 
+// The first call on each connection. `urgency` is 0, kWantsChannel or kNeedsChannel.
+Call greeting(int64_t urgency = 0);
 // The call's callback in one form; empty if it has none.
 Progress progress_of(const Call& call);
 Result<Answer> answer_in(Result<Reply> reply);

@@ -125,10 +125,12 @@ void Rendezvous::clear_marks() const {
   std::erase_if(open_->marks, [this](const auto& each) { return each.first == this; });
 }
 
-bool Rendezvous::is_set_by_another(Mark mark) const {
+// Nothing if the file system refuses marks.
+std::optional<bool> Rendezvous::find_mark(Mark mark) const {
   if (const Locked guard(open_->mutex); open_->has_mark_of_another(this, mark)) return true;
   struct flock lock = lock_of(mark, F_WRLCK);
-  return ::fcntl(descriptor_.get(), F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+  if (::fcntl(descriptor_.get(), F_OFD_GETLK, &lock) != 0) return std::nullopt;
+  return lock.l_type != F_UNLCK;
 }
 
 // An address has only 107 bytes, so a deep folder is named by its descriptor.

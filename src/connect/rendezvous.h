@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -37,7 +38,7 @@ class Rendezvous {
     kTakeover,  // a server that is no replica, and so may take an application's folder
     kHost,      // the holder of such a folder leaves for kTakeover
   };
-  // Of a guest that is alive, and of this release or a later one.
+  // Of a guest that is alive.
   static Mark guest_mark(uint64_t session);
   // Of a holder with this Options::log_archive.
   static Mark archive_mark(std::string_view folder);
@@ -57,7 +58,9 @@ class Rendezvous {
   bool has(std::string_view name) const;
   void set(Mark mark, bool is_set) const;
   void clear_marks() const;
-  bool is_set_by_another(Mark mark) const;
+  bool is_set_by_another(Mark mark) const { return find_mark(mark) == true; }
+  // The opposite, except that both are false if the file system refuses marks.
+  bool is_unset(Mark mark) const { return find_mark(mark) == false; }
 
   // Replaces the socket with one that has the owner and permissions of LOCK. It does not block.
   Result<PrivateDescriptor> listen(const char* name = kSocketName) const;
@@ -74,6 +77,7 @@ class Rendezvous {
 
   Rendezvous(std::string folder, std::shared_ptr<OpenFolder> open);
 
+  std::optional<bool> find_mark(Mark mark) const;
   sockaddr_un address(const char* name) const;
   bool copy_permissions(const char* name) const;
 

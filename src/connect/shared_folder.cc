@@ -116,9 +116,6 @@ SharedFolder::Route SharedFolder::new_guest() {
 Result<SharedFolder::Route> SharedFolder::take_over(bool creates) {
   if (!tenures_.empty() && !tenures_.back()->has_given_way())
     return locked_out(folder_ + " is locked by this process");
-  // A holder of 0.3.0 has no other lock than that file.
-  if (!place_->has(kLockFileName) && place_->has(kCurrentFileName) && expects_answer(*place_))
-    return locked_out(folder_ + ": LOCK was removed while a process holds it");
   Options options = options_.database;
   options.create_if_missing = creates;
   options.read_only = false;
@@ -152,12 +149,8 @@ Result<SharedFolder::Route> SharedFolder::try_routes(Clock::time_point since, bo
   const Status reached = guest->reach();
   if (reached.ok()) return guest;
   if (!remote::is_unreachable(reached)) return reached;
-  if (place_->is_set_by_another(kServer)) {
-    if (!place_->has(kServerSocketName) && !place_->is_set_by_another(kServing)) {
-      if (auto by_url = reach_folder_server(place_, options_); by_url.ok()) return by_url;
-    }
+  if (place_->is_set_by_another(kServer))
     return or_retry(folder_, reach_server_socket(place_, options_.timeout));
-  }
   Result<Route> holder =
       role == FolderRole::kReplica ? refuse_replica(folder_) : take_over(creates);
   is_opening_ = false;

@@ -18,12 +18,11 @@ namespace ashlar::sharing {
 inline constexpr uint64_t kWireVersion = 1;
 
 // The `number` of the kPing with which a guest asks for another connection. A holder that has too
-// many answers kBusy. Release 0.3.0 neither sends nor reads it.
+// many answers kBusy.
 inline constexpr int64_t kWantsChannel = 1;
 inline constexpr int64_t kNeedsChannel = 2;  // all its others are in long calls
 
-// The `sequence` of the answer to a kBegin. Release 0.3.0 has 0, and takes no write turn there.
-inline constexpr uint64_t kTakesTurns = 1;
+// The `sequence` of the answer to a kBegin. A guest of 0.6.0 queues requests only after that.
 inline constexpr uint64_t kTakesQueues = 2;
 
 struct Request {
@@ -31,9 +30,9 @@ struct Request {
   uint64_t object = 0;   // a transaction, snapshot or cursor of that session; 0: the database
   bool wants_progress = false;
   rpc::Call call{};  // without its snapshot and callbacks
-  // These two are only for a holder that has answered kBegin with kTakesQueues, and only sent if
-  // one is set. The first has requests to run before this one, each after its length. If one fails,
-  // its transaction ends, and the reply is a refusal. A kBegin there names its object itself.
+  // These two are only sent if one is set. The first has requests to run before this one, each
+  // after its length. If one fails, its transaction ends, and the reply is a refusal. A kBegin
+  // there names its object itself.
   std::string_view queued{};
   uint64_t scan = 0;  // [TXN-10] names a transaction's scan, and its kUsed
   // After decoding, owns what `call` points to. Its strings are views of the message.

@@ -1,8 +1,7 @@
 // One batch of a job (ashlar/batch_job.h): an update_where or delete_where that considers only
 // listed keys. It reads no range, so it conflicts only with writes to those keys.
 //
-// The list travels in QueryOptions::after, which reaches every kind of target. A release that does
-// not know such a token refuses it.
+// The list travels in QueryOptions::after, which reaches every kind of target.
 #pragma once
 
 #include <cstddef>

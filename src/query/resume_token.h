@@ -16,12 +16,12 @@ namespace ashlar {
 //   02 | fingerprint (8) | index (8) | plan, order, key (each with its length as a varint) |
 //   crc32c (4)
 //
-// The library's calls append eight bytes of shape_of_query(), and take them off again. Servers and
-// holders send none, because the clients of 0.4.0 would refuse them.
+// The library's calls append eight bytes of shape_of_query(), and take them off again. That is
+// done in the caller's process, so servers and holders see none.
 //
 // Threads: as a plain value.
 struct ResumePoint {
-  // These are XORed into `index`, and an older release refuses the result. The first marks
+  // These are XORed into `index`. The first marks
   // IndexOrder::orders_ties, and the second a token that was made for other values in the filter.
   static constexpr uint64_t kOrderedTies = 0x9e3779b97f4a7c15;
   static constexpr uint64_t kOtherValues = 0xc2b2ae3d27d4eb4f;

@@ -1,7 +1,6 @@
 // A Transaction or Snapshot whose counterpart is in another process.
 #pragma once
 
-#include <algorithm>
 #include <memory>
 
 #include "remote/endpoint.h"
@@ -28,10 +27,6 @@ StatusCode code_of_loss(const TransactionOptions& options);
 // Whether each fetched row can make the transaction conflict.
 inline bool validates_reads(const TransactionOptions& options) {
   return !options.read_only && options.isolation == Isolation::kSerializable;
-}
-// The size of the next page in such a transaction if the other side lacks [TXN-10].
-inline uint64_t cautious_page_rows(uint64_t rows_so_far) {
-  return std::max<uint64_t>(1, rows_so_far / 8);
 }
 
 struct RemoteSnapshot {

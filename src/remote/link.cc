@@ -4,6 +4,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/release.h"
 #include "base/try.h"
 #include "base/wait_limit.h"
 #include "client/address_book.h"
@@ -139,20 +140,31 @@ StatusCode Link::code_of_lost(const OpenTransaction& open) const {
   return is_gateway_ && open.options.read_only ? StatusCode::kConflict : StatusCode::kIoError;
 }
 
-// A user who may not run INFO learns it from the first unknown command.
 Status Link::check_server() {
+  constexpr std::string_view kReleaseField = "ashlar_version:";
   ASHLAR_TRY_ASSIGN(const Reply info,
                     router_->call({.words = {"INFO", "server", "cluster"}, .is_repeatable = true}));
-  is_gateway_ = info.text.find("ashlar_gateway:1") != std::string::npos;
-  if (info.text.find("ashlar_version:") != std::string::npos) return {};
-  if (client::error_kind(info) == client::ErrorKind::kNoPermission) {
-    ASHLAR_TRY_ASSIGN(const Reply id,
-                      router_->call({.words = {"SENTINEL", "MYID"}, .is_repeatable = true}));
-    is_gateway_ = !client::is_error(id);
-    return {};
+  if (client::error_kind(info) == client::ErrorKind::kNoPermission)
+    return check_server_without_info();
+  const std::size_t field = info.text.find(kReleaseField);
+  if (field == std::string::npos) {
+    return Status::unsupported(settings_.url.place() + " is not ashlar-server; 'ashlar DB import " +
+                               settings_.url.to_string() + "' copies the data of a Redis server");
   }
-  return Status::unsupported(settings_.url.place() + " is not ashlar-server; 'ashlar DB import " +
-                             settings_.url.to_string() + "' copies the data of a Redis server");
+  is_gateway_ = info.text.contains("ashlar_gateway:1");
+  const std::string_view rest = std::string_view(info.text).substr(field + kReleaseField.size());
+  return check_peer_release(settings_.url.place(), rest.substr(0, rest.find('\r')));
+}
+
+// A server reports an unknown command whatever the user's rules are. ASH.PATCH came with 0.6.0.
+Status Link::check_server_without_info() {
+  const Request probes[] = {{.words = {"ASH.PATCH"}, .is_repeatable = true},
+                            {.words = {"SENTINEL", "MYID"}, .is_repeatable = true}};
+  ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, router_->pipeline(probes));
+  if (client::error_kind(replies[0]) == client::ErrorKind::kUnknownCommand)
+    return check_peer_release(settings_.url.place() + " is not ashlar-server, or", {});
+  is_gateway_ = !client::is_error(replies[1]);
+  return {};
 }
 
 Status Link::check_writable() const {

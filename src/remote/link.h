@@ -55,7 +55,7 @@ class Link {
     Link& link_;
   };
 
-  // kUnsupported if the server is not ashlar-server.
+  // kUnsupported if the server is not ashlar-server, or its release is too old.
   static Result<std::unique_ptr<Link>> open(Settings settings);
 
   bool is_cluster() const { return router_->is_cluster(); }
@@ -84,21 +84,16 @@ class Link {
   Result<Reply> query(Request request, const QueryProgress& progress);
   // The same outside a transaction. A gateway reads all shards at one cut, in the same round trip.
   Result<Reply> query_at_snapshot(Request request, const QueryProgress& progress);
-  // Whether ASH.FIND takes TOKENS, which a server of release 0.4.0 does not.
-  bool has_row_tokens() const { return has_row_tokens_; }
-  void forgo_row_tokens() { has_row_tokens_ = false; }
 
-  // Whether the server has refused a clause of release 0.6.0.
-  bool is_server_older() const { return is_server_older_; }
-  // As call(), for a command that spares round trips. Nothing if the server has refused it, as an
-  // older release or the user's rules do. The commands that it stands for then give the outcome.
+  // As call(), for a command that spares round trips. Nothing if the server has refused it, as the
+  // user's rules may demand. The commands that it stands for then give the outcome.
   std::optional<Result<Reply>> try_shortcut(Request request);
 
   // Runs `use` with all requests going to another database.
   Status in_database(int database, const std::function<Status()>& use);
 
   // As in Database. In a cluster a transaction lives on the node of its first key.
-  // *sequence gets that of its snapshot, or 0 from a server of release 0.2.0.
+  // *sequence gets that of its snapshot.
   Status begin(const TransactionOptions& options, Reads reads, uint64_t* sequence = nullptr);
   // If the attempt may queue, ASH.BEGIN can wait for the first request too.
   Status begin_attempt(const rpc::Attempt& attempt, const TransactionOptions& options);
@@ -131,6 +126,7 @@ class Link {
 
   Status connect();
   Status check_server();
+  Status check_server_without_info();
   bool is_cancelled(std::chrono::milliseconds waited) const;
   void avoid_server(const client::Connection* used);
   bool leave_replica(std::span<const Reply> replies, const client::Connection* used = nullptr);
@@ -168,7 +164,7 @@ class Link {
   client::ConnectionOptions options_;
   std::unique_ptr<client::Router> router_;
   std::unique_ptr<client::Connection> pinned_;  // of the open or the last transaction
-  Words accepted_begin_;                        // the last ASH.BEGIN of that connection
+  bool has_pinned_begun_ = false;               // that connection has accepted an ASH.BEGIN
   std::optional<OpenTransaction> transaction_;
   std::string turn_id_;  // of the write turn that it has asked for, or empty
   bool has_turn_ = false;
@@ -176,8 +172,6 @@ class Link {
   bool is_gateway_ = false;
   bool may_leave_ = false;  // see client::ConnectionOptions
   bool may_use_multi_ = false;
-  bool has_row_tokens_ = true;
-  bool is_server_older_ = false;
   std::set<std::string> refused_shortcuts_;
   bool is_queuing_ = false;
   const QueryProgress* progress_ = nullptr;  // during query()

@@ -189,8 +189,7 @@ Result<Reply> Link::try_begin(const Words& words) {
     if (!reply.status().is(StatusCode::kIoError) || !has_others) return reply;
   }
   pinned_.reset();
-  accepted_begin_.clear();
-  is_server_older_ = false;
+  has_pinned_begun_ = false;
   refused_shortcuts_.clear();
   ASHLAR_TRY_ASSIGN(pinned_, router_->connect_for({.words = {"PING"}, .is_repeatable = true}));
   return pinned_->call(words);
@@ -228,32 +227,16 @@ Status Link::begin(const TransactionOptions& options, Reads reads, uint64_t* seq
 }
 
 Status Link::begin_now(Words words, const TransactionOptions& options, uint64_t* sequence) {
-  Result<Reply> reply = send_begin(words);
-  const auto is_refused = [&] { return reply.ok() && is_untagged(status_of(*reply)); };
-  // A server of release 0.5.0 lacks the first of these, and a gateway of 0.3.0 the others too.
-  for (const std::string_view option : {"REBASE", "DEFERRED", "NOFEED"}) {
-    if (words.back() != option || !is_refused()) continue;
-    words.pop_back();
-    reply = send_begin(words);
-    is_server_older_ = is_server_older_ || !is_refused();
-  }
-  // A server of release 0.2.0 has only SNAPSHOT and IMMEDIATE.
-  const std::size_t required = 1U + (options.isolation == Isolation::kSnapshot ? 1U : 0U) +
-                               (options.immediate_uniqueness ? 1U : 0U);
-  if (words.size() > required && is_refused()) {
-    words.resize(required);
-    reply = send_begin(words);
-    is_server_older_ = is_server_older_ || !is_refused();
-  }
+  const Result<Reply> reply = send_begin(words);
   ASHLAR_TRY(without_effect(reply.status()));
   ASHLAR_TRY(status_of(*reply));
   if (sequence != nullptr) *sequence = static_cast<uint64_t>(reply->number);
-  if (words.back() == "REBASE" || is_server_older_) accepted_begin_ = words;
+  has_pinned_begun_ = true;
   transaction_ = {options, {std::move(words)}};
   return {};
 }
 
-// A server of release 0.3.0 has no turns, and a user may lack the permission.
+// A user may lack the permission.
 bool Link::request_turn(std::chrono::milliseconds time) {
   const Result<Reply> reply = router_->call(
       {.words = {"ASH.TURN", turn_id_, std::to_string(time.count())}, .is_repeatable = true});
@@ -274,11 +257,10 @@ Status Link::begin_attempt(const rpc::Attempt& attempt, const TransactionOptions
   // The reads of a deferred transaction can conflict, so it might never get to its end.
   const bool is_deferred = attempt.conflicts == 0 || attempt.conflicts == 1;
   Words words = begin_command(options, is_deferred ? Reads::kDeferred : Reads::kAtCut, false);
-  // On a node's port, the transaction may move to a node of an older release.
-  if (attempt.rebases && !is_server_older_ && !is_cluster()) words.emplace_back("REBASE");
+  if (attempt.rebases) words.emplace_back("REBASE");
   const bool may_wait = attempt.may_queue && turn.count() == 0 && !is_cluster() &&
-                        !accepted_begin_.empty() && pinned_ != nullptr && pinned_->is_usable() &&
-                        !pinned_->is_outdated() && (!is_server_older_ || words == accepted_begin_);
+                        has_pinned_begun_ && pinned_ != nullptr && pinned_->is_usable() &&
+                        !pinned_->is_outdated();
   if (may_wait) {
     transaction_ = {.options = options, .preamble = {std::move(words)}, .has_begun = false};
   } else if (Status status = begin_now(std::move(words), options, nullptr); !status.ok()) {
@@ -287,7 +269,7 @@ Status Link::begin_attempt(const rpc::Attempt& attempt, const TransactionOptions
   }
   if (!transaction_) return no_open_transaction();
   transaction_->may_queue = attempt.may_queue;
-  transaction_->rebases = transaction_->preamble.front().back() == "REBASE";
+  transaction_->rebases = attempt.rebases;
   return {};
 }
 
@@ -308,8 +290,6 @@ Status Link::send_commit(Words clauses) {
   if (!transaction_) return no_open_transaction();
   OpenTransaction& open = *transaction_;
   if (!open.queue.empty()) (void)begin_late(open);
-  // A server that lacks REBASE lacks IFOK too.
-  if (!open.rebases) (void)send_queue();
   OpenTransaction ended = std::move(open);
   transaction_.reset();
   ASHLAR_TRY(ended.failure);
@@ -364,7 +344,7 @@ Status Link::savepoint(std::string_view name) {
 }
 
 Status Link::rollback_to(std::string_view name) {
-  return untagged_as(StatusCode::kNotFound, control({"ASH.ROLLBACK", "TO", std::string(name)}));
+  return control({"ASH.ROLLBACK", "TO", std::string(name)});
 }
 
 Status Link::transact(const std::function<Status()>& body) {

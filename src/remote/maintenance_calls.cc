@@ -4,7 +4,6 @@
 
 #include "base/try.h"
 #include "remote/calls.h"
-#include "remote/server_errors.h"
 #include "remote/statistics_json.h"
 
 namespace ashlar::remote {
@@ -66,9 +65,7 @@ Status create_index(Link& link, const Call& call) {
 }
 
 Status drop_index(Link& link, const Call& call) {
-  const Status dropped =
-      link.call(long_write({"ASH.INDEX", "DROP", std::string(call.key)})).status();
-  return link.database() == 0 ? untagged_as(StatusCode::kNotFound, dropped) : dropped;
+  return link.call(long_write({"ASH.INDEX", "DROP", std::string(call.key)})).status();
 }
 
 Result<std::vector<IndexInfo>> list_indexes(Link& link) {

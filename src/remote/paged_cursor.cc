@@ -5,7 +5,6 @@
 
 #include "base/try.h"
 #include "query/resume_token.h"
-#include "remote/handles.h"
 #include "remote/server_errors.h"
 
 namespace ashlar::remote {
@@ -29,8 +28,7 @@ PagedCursor::PagedCursor(PageFetcher fetcher, PagedQuery query)
       rows_left_(std::min(query_.limit, kLargestCount) + rows_to_drop_),
       next_token_(query_.after),
       page_{.end_token = query_.after} {
-  if (query_.paging.is_cautious && query_.limit > 1 && !query_.paging.used->is_scan_refused)
-    scan_ = ++query_.paging.used->last_scan;
+  if (query_.paging.is_cautious && query_.limit > 1) scan_ = ++query_.paging.used->last_scan;
   next();
 }
 
@@ -121,7 +119,6 @@ uint64_t PagedCursor::rows_to_request() const {
     const uint64_t first = query_.first_rows != 0 ? query_.first_rows : kFirstRangeRows;
     return std::min(fitting, std::max(first, kRangeGrowth * rows_fetched_));
   }
-  if (query_.paging.is_cautious) return std::min(fitting, cautious_page_rows(rows_fetched_));
   const bool is_free =
       page_rows_ == 0 && rows_left_ > (query_.is_sorted ? kSortedPageRows : kServerPageRows);
   return is_free ? 0 : fitting;
@@ -132,21 +129,12 @@ Status PagedCursor::fetch() {
     return Status::aborted("the query was ended by its caller");
   uint64_t rows = rows_to_request();
   Result<Reply> reply = request_page(next_token_, rows);
-  if (scan_ != 0 && reply.status().message().find("'SCAN'") != std::string_view::npos) {
-    query_.paging.used->is_scan_refused = true;
-    scan_ = 0;
-    return fetch();
-  }
-  // A server of release 0.2.0 lacks that clause.
-  if (is_untagged(reply.status()) && std::exchange(query_.paging.asks_last_token, false)) {
-    reply = request_page(next_token_, rows);
-  }
   // The rows may be much larger than those before them.
-  while (may_be_too_large(reply.status()) && rows != 1) {
+  while (reply.status().is(StatusCode::kTooLarge) && rows != 1) {
     rows = std::max<uint64_t>(1, rows / 8);
     reply = request_page(next_token_, rows);
   }
-  if (may_be_too_large(reply.status()) && width() == 2 && query_.words[0] != "ASH.FIND") {
+  if (reply.status().is(StatusCode::kTooLarge) && width() == 2 && query_.words[0] != "ASH.FIND") {
     reply = request_huge_entry();
   }
   ASHLAR_TRY(reply.status());

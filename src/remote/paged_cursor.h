@@ -29,7 +29,6 @@ struct UsedRows {
   // users' keys.
   ScanStops stops;
   uint64_t last_scan = 0;
-  bool is_scan_refused = false;  // the server takes no SCAN clause
   // [TXN-6] The commands of other scans that the server takes for whole ones, although they have a
   // limit or unread rows.
   std::multiset<Words> unfinished;

@@ -60,7 +60,7 @@ void add_order(const QueryOptions& options, Words* words) {
   for (const SortField& field : options.sort) {
     words->insert(words->end(), {"SORTBY", field.path, field.descending ? "DESC" : "ASC"});
   }
-  add_clause("COLLATION", locale_of_collation(options.collation), words);
+  add_clause("COLLATION", options.collation, words);
 }
 
 void add_projection(const QueryOptions& options, Words* words) {
@@ -210,7 +210,7 @@ rpc::Scan scan_at_once(Link& link, const Call& call) {
   const bool is_limited = limit <= kMaximumRowsAtOnce;
   // A sort that has more rows would be done twice. The server ignores SKIP after a token.
   if (limit == 0 || (call.query != nullptr && !finds) ||
-      (finds && (!link.has_row_tokens() || (!is_limited && !call.query->sort.empty()) ||
+      (finds && ((!is_limited && !call.query->sort.empty()) ||
                  (call.query->skip != 0 && !call.query->after.empty()))))
     return {nullptr};
   const bool has_values = finds ? !call.query->keys_only : call.method == Method::kRange;
@@ -231,7 +231,6 @@ rpc::Scan scan_at_once(Link& link, const Call& call) {
       link.query_at_snapshot(long_read(std::move(words)), finds ? call.query->progress : nullptr);
   if (reply.status().is(StatusCode::kAborted) || reply.status().is(StatusCode::kIoError))
     return reply.status();
-  if (reply.status().message().find("'TOKENS'") != std::string_view::npos) link.forgo_row_tokens();
   if (!reply.ok() || reply->items.size() != 2) return {nullptr};
   auto page = std::make_unique<WholePage>(std::move(reply->items[1].items), has_values, finds);
   const bool is_whole = reply->items[0].text.empty() || page->rows() == limit;
@@ -253,20 +252,10 @@ rpc::Scan scan_with(PageFetcher fetcher, const Call& call, const Paging& paging)
 }
 
 Result<uint64_t> count_range(Link& link, const Call& call) {
-  PagedQuery query = range_query(call, call.value, Rows::kKeys);
-  Words counting = query.words;
-  counting.emplace_back("COUNTONLY");
-  const Result<Reply> counted = link.call(long_read(std::move(counting)));
-  if (counted.ok()) return static_cast<uint64_t>(counted->number);
-  if (!is_untagged(counted.status())) return counted.status();
-  // A server of release 0.2.0 lacks that clause.
-  PagedCursor keys(fetcher_of(link), std::move(query));
-  uint64_t found = 0;
-  for (; keys.valid(); keys.next(), ++found) {
-    if (link.is_interrupted()) return Status::aborted("interrupted");
-  }
-  ASHLAR_TRY(keys.status());
-  return found;
+  Words words = range_query(call, call.value, Rows::kKeys).words;
+  words.emplace_back("COUNTONLY");
+  ASHLAR_TRY_ASSIGN(const Reply reply, link.call(long_read(std::move(words))));
+  return static_cast<uint64_t>(reply.number);
 }
 
 Result<uint64_t> count_where(Link& link, const Call& call) {

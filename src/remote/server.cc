@@ -38,7 +38,7 @@ Words stop_clauses(const ScanStops& stops) {
   return words;
 }
 
-// [TXN-6] A server of release 0.4.0 refuses the clause, and a lost connection fails the commit.
+// [TXN-6] The replies do not matter, because a lost connection fails the commit.
 void report_stopped_scans(Link& link, const std::multiset<Words>& scans) {
   for (Words words : std::set<Words>(scans.begin(), scans.end())) {
     words.insert(words.end(), {"LIMIT", "1", "STOPPED"});
@@ -58,9 +58,7 @@ class ServerTransaction final : public rpc::Delegate,
       : durability_(options.durability),
         paging_{link->takes_snapshots(), validates_reads(options), link->is_gateway(),
                 validates_reads(options) ? std::make_shared<UsedRows>() : nullptr},
-        link_(std::move(link)) {
-    if (paging_.used != nullptr) paging_.used->is_scan_refused = link_->is_server_older();
-  }
+        link_(std::move(link)) {}
   ~ServerTransaction() override {
     // Dropping the connection rolls back too, so a silent server is not worth a long wait.
     const CallScope scope(

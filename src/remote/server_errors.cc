@@ -63,16 +63,7 @@ bool is_untagged(const Status& failure) {
 }
 
 bool refuses_command(const Status& failure) {
-  return failure.message().find("or is too old: ") != std::string_view::npos ||
-         failure.message().find("no permissions to run") != std::string_view::npos;
-}
-
-bool may_be_too_large(const Status& failure) {
-  return failure.is(StatusCode::kTooLarge) || is_untagged(failure);
-}
-
-Status untagged_as(StatusCode code, const Status& status) {
-  return is_untagged(status) ? Status(code, std::string(status.message())) : status;
+  return failure.message().contains("no permissions to run");
 }
 
 bool is_stop_notice(const client::Reply& reply) {

@@ -10,15 +10,9 @@ namespace ashlar::remote {
 // Ok unless the reply is an error, or is that of an EXEC and holds one. `server` is for messages.
 Status status_of_reply(const client::Reply& reply, std::string_view server);
 
-// Whether the server has answered a plain ERR. Ashlar 0.2.0 does so for limits and missing names
-// too.
+// Whether the server has answered a plain ERR.
 bool is_untagged(const Status& failure);
-// Whether a smaller request may succeed.
-bool may_be_too_large(const Status& failure);
-// For a request whose plain ERR can have only one cause.
-Status untagged_as(StatusCode code, const Status& status);
-
-// Whether the server lacks the command, or the user may not run it with any arguments.
+// Whether the user may not run the command with any arguments.
 bool refuses_command(const Status& failure);
 // A gateway's answer to the requests that its stop has cancelled, before it closes the connection.
 bool is_stop_notice(const client::Reply& reply);

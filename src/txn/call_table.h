@@ -55,10 +55,10 @@ enum class Method : unsigned char {
   kBackup,       // the folder in `key` -> BackupInfo
   kFeedToken,    // the prefix in `key` -> the token of the snapshot or of now, as a string
   kChanges,      // the prefix in `key`, a token in `value`, the wait in ms in `number` -> Commits
-  kGoFirst,      // to and from 0.3.0: a write turn of `number` ms; 0 ends the turn
+  kUnused,       // no call has this number
   kFindReceipt,  // receipt -> the answer of that write
   // Only between a guest and its holder.
-  kPing,
+  kPing,   // the guest's release in `key` -> the holder's, as a string; 0.6.0 names none
   kBegin,  // transaction, Attempt::conflicts in `number`, Attempt::rebases in `reverse` -> Opened
   kSnapshot,  // -> Opened
   kNextPage,  // the number of rows in `number` -> Page
@@ -67,7 +67,7 @@ enum class Method : unsigned char {
   kApproximateSize,  // from `key` to `value` -> uint64_t
   // A write.
   kUpdateOne,  // as kUpdateWhere, with a limit of 1 -> Updated, as updated_one() makes it
-  // Only on a transaction, and since 0.6.0.
+  // Only on a transaction.
   kReplace,  // key, value: a write that keeps the expiry time of a key that exists
   kConfirm,  // it does nothing, so only queued calls can fail
   kUsed,     // between a guest and its holder: the steps of a scan that were taken in `number`
@@ -146,7 +146,7 @@ inline constexpr auto kCallTable = std::to_array<CallRow>({
     {39, Method::kBackup, kOtherCall},
     {40, Method::kFeedToken, kOtherCall},
     {41, Method::kChanges, kOtherCall},
-    {42, Method::kGoFirst, kOtherCall},
+    {42, Method::kUnused, kOtherCall},
     {43, Method::kFindReceipt, kOtherCall},
     {44, Method::kPing, kOtherCall},
     {45, Method::kBegin, kOtherCall},

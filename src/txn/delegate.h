@@ -64,7 +64,7 @@ struct Updated {
   std::string upserted_key{};
 };
 // The answer of kUpdateOne. Its `upserted_key` holds the key, after its length, and the document,
-// so that a receipt has them in a form that older releases can read and pass on.
+// which is the form that stored receipts have.
 Updated updated_one(const Document& document);
 
 struct Commits {

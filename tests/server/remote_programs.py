@@ -56,7 +56,7 @@ class FakeServer:
         self.answer = answer
         self.seen = []
         self.greetings = {"HELLO": b"*2\r\n+mode\r\n+%s\r\n" % mode,
-                          "INFO": b"+ashlar_version:0\r\n", "CLUSTER": b"*0\r\n"}
+                          "INFO": b"+ashlar_version:99.0.0\r\n", "CLUSTER": b"*0\r\n"}
         threading.Thread(target=self._accept, daemon=True).start()
 
     def __enter__(self):

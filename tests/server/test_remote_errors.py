@@ -110,6 +110,20 @@ def test_other_servers_are_refused(redis_server):
             assert_fails(8, "unexpected form", url_of(odd), command)
 
 
+def test_an_older_server_is_refused_by_name():
+    with FakeServer(lambda words: f"-ERR unknown command '{words[0]}'\r\n".encode()) as old:
+        old.greetings["INFO"] = b"$22\r\nashlar_version:0.5.0\r\n\r\n"
+        assert_fails(10, f"{old.port} runs release 0.5.0", url_of(old), "set", "k", "v")
+        old.greetings["INFO"] = b"-NOPERM no permissions to run 'info'\r\n"
+        assert_fails(10, "runs a release before 0.6.0", url_of(old), "set", "k", "v")
+        assert ["SET", "k", "v"] not in old.seen
+
+
+def test_a_user_without_info_connects(server):
+    assert server.connect()("ACL", "SETUSER", "app", "on", ">p", "~*", "+get", "+set") == "OK"
+    assert ashlar(f"redis://app:p@127.0.0.1:{server.port}", "set", "k", "v")[0] == 0
+
+
 def test_a_starting_server_keeps_commands_out_of_its_folder(server):
     assert server.connect()("PING") == "PONG"
     (server.dir / "SERVER").unlink()
@@ -163,6 +177,15 @@ def test_redirections_are_followed(kind, asked, sent):
         with FakeServer(lambda words: redirection, b"cluster") as other:
             assert ashlar(url_of(other), stdin="get k\nget k\n") == (0, "v\nv\n", "")
     assert len(other.seen) == asked and [words[0] for words in owner.seen] == sent
+
+
+def test_a_page_shrinks_until_its_reply_fits():
+    def answer(words):
+        is_one_row = "LIMIT" in words and words[words.index("LIMIT") + 1] == "1"
+        return b"*2\r\n+\r\n*2\r\n+k\r\n+v\r\n" if is_one_row else b"-ERR no [too-large]\r\n"
+
+    with FakeServer(answer) as fake:
+        assert ashlar(url_of(fake), "range", "a")[:2] == (0, "k\tv\n")
 
 
 def test_a_silent_server_ends_in_a_timeout_or_with_control_c():

@@ -456,3 +456,22 @@ def test_calls_go_to_another_gateway_when_a_node_dies_or_hangs(tmp_path):
     finally:
         for node in cluster.running():
             node.kill()
+
+
+def test_a_queued_write_that_fails_on_a_nodes_port_commits_nothing(tmp_path):
+    cluster = Cluster(tmp_path / "cluster", nodes=1, shards=1)
+    try:
+        with ashlar.connect(url_of(*cluster.start().nodes), timeout=TIMEOUT_SECONDS) as db:
+            db.create_index("tags", "{a}", "tags")
+            db["{a}d"] = {"n": 0}
+
+            def add(transaction, tags):
+                transaction.patch("{a}d", {"$inc": {"n": 1}})
+                transaction["{a}e"] = {"tags": list(range(tags))}
+
+            db.transact(lambda transaction: add(transaction, 1))
+            with pytest.raises(ashlar.TooLargeError):
+                db.transact(lambda transaction: add(transaction, 10_001))
+            assert db.get_many(["{a}d", "{a}e"]) == [{"n": 1}, {"tags": [0]}]
+    finally:
+        cluster.stop()

@@ -96,7 +96,7 @@ def test_the_holder_mends_removed_files(tmp_path, names):
 
 
 def replace_lock(folder):
-    """Returns the new file, locked as by a process of 0.3.0 that is about to open the folder."""
+    """Returns the new file, locked as by a process that is about to open the folder."""
     lock = (folder / "new").open("w")
     fcntl.flock(lock, fcntl.LOCK_EX)
     (folder / "new").rename(folder / "LOCK")
@@ -382,13 +382,11 @@ def test_the_socket_keeps_the_groups_rights_where_chown_is_refused(tmp_path, sta
 @pytest.mark.skipif("ASHLAR_EARLIER_PYTHON" not in os.environ, reason="see scripts/released_tests")
 def test_processes_of_two_releases_share_a_folder(tmp_path):
     command = python_command("""
-        import ashlar, concurrent.futures, contextlib, os, sys
+        import ashlar, concurrent.futures, os, sys
         is_new = not ashlar.__file__.startswith(os.environ["ASHLAR_EARLIER_PYTHON"])
         def count(_):
             db.increment("plain")
-            while True:  # in 0.3.0, transact gives up beside busy writers
-                with contextlib.suppress(*[] if is_new else [ashlar.ConflictError]):
-                    return db.transact(lambda transaction: transaction.increment("transacted"))
+            db.transact(lambda transaction: transaction.increment("transacted"))
         with concurrent.futures.ThreadPoolExecutor(3) as pool:
             for _ in range(12):
                 with ashlar.connect(sys.argv[1], timeout=60) as db:

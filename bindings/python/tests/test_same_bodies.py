@@ -27,8 +27,7 @@ ERRORS = ashlar.Error, KeyError, TypeError, ValueError
 WORDS = {
     **programs.WORDS,
     "key": ["'d:$n'"] * 6 + ["'d:$n$n'", "'d:1$n$n'", "'u:$n'", "'u:$n'", "'c'", "$odd"],
-    # Release 0.5.0 refuses a merge patch of null.
-    "value": [each for each in programs.WORDS["value"] if each != "None"] + ["$excess"],
+    "value": programs.WORDS["value"] + ["$excess"],
     "change": programs.WORDS["change"] + ["{'$inc': {'n': 1}}", "{'$inc': {'g': 1}}", "$misfit"],
     "misfit": ["{'$push': {'n': 1}}", "{'$inc': {'tags': 1}}", "{'$no': 1}", "'{'", "$excess"],
     # It has too many entries for an index. Only the other side knows that.

@@ -331,7 +331,6 @@ bool holds_lock_in(std::string_view folder) {
 Status check_place(const std::string& path) {
   const std::string_view folder = parent_folder(path);
   if (state_of_lock_in(folder) == LockState::kIntact) return {};
-  // Only the lock file keeps earlier releases out.
   restore_lock_in(folder);
   if (state_of_lock_in(folder) == LockState::kIntact) return {};
   return Status::io_error(path + ": nothing is changed in " + std::string(folder) +
