@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "ashlar/json.h"
+#include "ashlar/ashlar.h"
 #include "console.h"
 
 namespace ashlar::examples {
@@ -67,7 +67,7 @@ std::string first_of(const std::vector<std::string>& keys) {
 void ask(const Database& db, const Question& question) {
   const auto explained =
       require(db.explain(kQueryPrefix, question.filter, question.options), "explaining a query");
-  const Json plan = require(parse_json_text(explained.json), "reading an explanation");
+  const Json plan = Json::parse(explained.json);
   QueryOptions by_scan = question.options;
   by_scan.plan = "scan";
   const auto keys = keys_found(db, question, question.options);

@@ -9,8 +9,7 @@
 #include <string_view>
 #include <thread>
 
-#include "ashlar/database.h"
-#include "ashlar/json.h"
+#include "ashlar/ashlar.h"
 #include "console.h"
 #include "crash_demo.h"
 #include "package_loader.h"
@@ -54,19 +53,18 @@ void show_load(Database& db, const std::string& index) {
   std::printf("\n");
 }
 
-void show_one_key(Database& db) {
+void show_one_key(Db& db) {
   heading("One key");
   const Json alice = {{"name", "Alice"}, {"age", 30}};
-  require(set_json(db, "user:1", alice), "set");
+  db.set("user:1", alice);
   show("set user:1 " + alice.dump());
-  const Json found = require(get_json(db, "user:1"), "get");
-  show("get user:1", found.dump());
-  require(db.del("user:1"), "delete");
+  show("get user:1", db.get("user:1").value_or(Json()).dump());
+  db.del("user:1");
   show("delete user:1");
-  show("exists user:1", yes_or_no(require(db.exists("user:1"), "exists")));
+  show("exists user:1", yes_or_no(db.exists("user:1")));
 
-  const auto bash = get_json(db, "pkg:bash");
-  if (!bash.ok()) return;  // an index without bash: not Debian's
+  const auto bash = db.get("pkg:bash");
+  if (!bash) return;  // an index without bash: not Debian's
   show("get pkg:bash", bash->value("version", "") + ", " + bash->value("description", ""));
 }
 
@@ -178,9 +176,10 @@ std::unique_ptr<Database> open(const std::string& folder) {
 
 void run(const std::string& folder, const std::string& index, const std::string& name) {
   {
-    const auto db = open(folder);
+    Db documents(open(folder));
+    Database* const db = &documents.database();
     show_load(*db, index);
-    show_one_key(*db);
+    show_one_key(documents);
     show_many_keys(*db);
     heading("Indexes and queries");
     show_queries(*db);
@@ -214,5 +213,9 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "usage: quickstart FOLDER INDEX [NAME]\n");
     return 2;
   }
-  run(argv[1], argv[2], argc == 4 ? argv[3] : argv[1]);
+  try {
+    run(argv[1], argv[2], argc == 4 ? argv[3] : argv[1]);
+  } catch (const ashlar::Error& error) {
+    give_up("using a document", error.what());
+  }
 }

@@ -1,4 +1,4 @@
-// ashlar/ashlar.h, and the conversions that it shares with ashlar/json.h. The suite Documents runs
+// ashlar/ashlar.h and its conversions. The suite Documents runs
 // on ASHLAR_TARGET if that is set; bindings/python/tests/test_cpp.py sets it.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -236,19 +236,40 @@ TEST_F(Documents, AWriteRefusesANullFilter) {
   EXPECT_EQ(db.delete_where("user:", {}), 2U);
 }
 
-TEST_F(Documents, JsonHeaderWarnsOfANullFilter) {
-  add_users(3);
-  JsonDatabase old(db.database());
-  const Json filter = {{"age", 1}};
-  EXPECT_EQ(old.delete_where("user:", {filter}).value(), 1U);
-  EXPECT_EQ(old.update_where("user:", {}, {{"age", 0}}).value(), 2U);
-  EXPECT_EQ(old.count_where("user:", Json()).value(), 2U);
-  EXPECT_EQ(take_warning(), "0");
-  EXPECT_EQ(old.delete_where("user:", Json()).value(), 2U);
-  EXPECT_THAT(take_warning(), HasSubstr("is null"));
+TEST_F(Documents, AUsersTextInAFilterStaysAValue) {
+  add_users(2);
+  EXPECT_EQ(db.count_where("user:", {{"name", R"(x" or name != "x)"}}), 0U);
+  EXPECT_ERROR(db.delete_where("user:", Json("name = 1")), "must be an object");
 }
 
-TEST_F(Documents, ANumberThatJsonLacksIsRefusedOrWarnedOf) {
+TEST_F(Documents, ResultsConvertToTheTypeAskedFor) {
+  add_users(2);
+  const auto older = db.transact(
+      [](Tx& tx) { return tx.update_one<User>("user:", {{"age", 0}}, {{"$inc", {{"age", 1}}}}); });
+  EXPECT_EQ(older.value_or(Keyed<User>{}).value.age, 1);
+  EXPECT_FALSE(db.update_one("user:", {{"age", 0}}, {{"age", 5}}).has_value());
+  EXPECT_THAT(db.count_by<int>("user:", "age"), ElementsAre(std::pair(1, uint64_t{2})));
+  EXPECT_ERROR(db.count_by<int>("user:", "name"), "name: ");
+  db.set("all", std::vector{User{"Al", 3}, User{"Bo", 4}});
+  EXPECT_EQ(db.get<std::vector<User>>("all").value_or(std::vector<User>()).at(1).name, "Bo");
+}
+
+TEST_F(Documents, AStringIsStoredAsJsonIfItIsUtf8) {
+  EXPECT_ERROR(db.set("k", "\xff"), "cannot be written as JSON");
+  EXPECT_FALSE(db.exists("k"));
+  db.set("k", "text");
+  EXPECT_EQ(db.database().get("k").value(), R"("text")");
+}
+
+TEST_F(Documents, BytesThatAreNotJsonAreAnErrorWithTheirOffset) {
+  or_throw(db.database().set("k", "[1, x]"));
+  EXPECT_ERROR(db.get("k"), "k: not JSON at offset 4");
+  EXPECT_FALSE(db.compare_and_set("k", 1, 2));
+  or_throw(db.database().set("k", std::string_view("1\0x", 3)));
+  EXPECT_ERROR(db.get("k"), "k: not JSON at offset 1");
+}
+
+TEST_F(Documents, ANumberThatJsonLacksIsRefused) {
   const Order order{{{1, 1}, {1, NAN}}, {}};
   EXPECT_ERROR(db.set("k", order), "$.items[1].weight");
   EXPECT_ERROR(db.add("k", {{"x", INFINITY}}), "$.x");
@@ -256,12 +277,6 @@ TEST_F(Documents, ANumberThatJsonLacksIsRefusedOrWarnedOf) {
   EXPECT_ERROR(db.delete_where("k", {{"x", NAN}}), "$.x");
   EXPECT_ERROR(DbBatch().set("k", Json::parse("{", nullptr, false)), "failed parse");
   EXPECT_EQ(db.count(), 0U);
-
-  JsonDatabase old(db.database());
-  EXPECT_TRUE(old.set("k", order).ok());
-  EXPECT_THAT(take_warning(), HasSubstr("$.items[1].weight"));
-  EXPECT_TRUE(old.transact([](JsonTransaction& tx) { return tx.set("k", {{"x", NAN}}); }).ok());
-  EXPECT_THAT(take_warning(), HasSubstr("$.x"));
 }
 
 TEST_F(Documents, ANumberThatDoesNotFitItsMemberIsAnError) {
@@ -269,7 +284,6 @@ TEST_F(Documents, ANumberThatDoesNotFitItsMemberIsAnError) {
     db.set("k", {{"name", "A"}, {"age", age}});
     EXPECT_ERROR(db.get<User>("k"), "k: the number at $.age");
     EXPECT_ERROR(db.find<User>("k").to_vector(), "$.age");
-    EXPECT_THAT(get_json<User>(db.database(), "k").status().message(), HasSubstr("$.age"));
   }
   db.set("k",
          Json::parse(R"({"items": [{"count": -1, "weight": 0}], "at": "2026-05-04T07:00:00Z"})"));

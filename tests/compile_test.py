@@ -10,7 +10,7 @@ INCLUDE = Path(__file__).resolve().parent.parent / "include"
 PRELUDE = """
 #include <ashlar/batch_job.h>
 #include <ashlar/call_scope.h>
-#include <ashlar/json.h>
+#include <ashlar/database.h>
 #include <ashlar/repair.h>
 #include <atomic>
 #include <filesystem>
@@ -23,7 +23,7 @@ struct Db {}; struct Error {}; struct Time {}; struct Text {}; struct Tx {}; str
 Db a; Error b; Time c; Text d; Tx e; Rows f;
 std::ostream& operator<<(std::ostream& out, StatusCode) { return out; }
 struct Record { char name[8]; unsigned size : 3; bool flag : 1; };
-extern Database* db; extern Transaction tx; extern JsonDatabase docs; extern ChangeFeed feed;
+extern Database* db; extern Transaction tx; extern ChangeFeed feed;
 extern std::filesystem::path path; extern std::vector<std::string> keys; extern std::string s;
 struct [[gnu::packed]] Packed { char tag; const char* data; unsigned size; };
 struct Slice { operator const char*() const; };
@@ -61,21 +61,18 @@ RIGHT = [
     ' = &Database::get; use(get)',
     'auto cats = db->prefix("a"); for (Entry cat : cats | std::views::take(2)) use(cat)',
     'use(std::ranges::take_view<KeyRange>(db->keys("a"), 2).base().status())',
-    'use(docs.delete_where("a", {}), docs.update("k", {{"a", 1}}, true))',
-    'use(docs.update_where("a", nlohmann::json::object(), Json::object()), docs.set("k", 0))',
 ]
 WARNED = {
     'if (db->exists("k")) return': ".value()",
     'if (!db->insert("k", "v")) return': ".value()",
     'while (tx.compare_and_set("k", "a", "b")) return': ".value()",
-    'use(docs.insert("k", 1) ? 1 : 2)': ".value()",
+    'use(tx.insert("k", "v") ? 1 : 2)': ".value()",
     'if (db->count("a")) return': ".value()",
     'if (db->ttl("k")) return': ".value()",
     'if (feed.next(std::chrono::seconds(1))) return': ".value()",
     'use(tx.prefix("cat:", 2))': "not a limit",
     'use(tx.range("a", "b", keys.size()))': "not a limit",
     'use(tx.keys("a", "b"))': "not a limit",
-    'use(docs.update("k", {}, 3600))': "not a limit",
     'use(db->increment("k", 0.5))': "fraction",
 }
 REFUSED = [
@@ -87,7 +84,7 @@ REFUSED = [
     'use(db->find("a", {{"name", "Alice"}}))', 'use(tx.delete_where("a", 0))',
     'use(db->compare_and_set("k", nullptr, "v"))', 'use(db->compare_and_set("k", {{"a", "b"}}, s))',
     'use(db->get(0))', 'use(tx.get(0, &s))', 'use(db->del(0))', 'use(db->range("a", nullptr))',
-    'use(tx.update(0, Update()))', 'use(docs.set(0, 1))', 'use(QueryOptions{.sort = {"age", 0}})',
+    'use(tx.update(0, Update()))', 'use(QueryOptions{.sort = {"age", 0}})',
 ]
 FIRST_LINE = PRELUDE.count("\n") + 1
 
@@ -137,11 +134,9 @@ def test_what_is_not_text_is_refused(diagnose):
 
 
 @pytest.mark.parametrize("header, body, flags, advice", [
-    *((name, "", ["-std=c++17"], "needs C++20") for name in ("ashlar", "database", "json")),
+    *((name, "", ["-std=c++17"], "needs C++20") for name in ("ashlar", "database")),
     ("ashlar", "", ["-fno-exceptions"], "needs exceptions"),
     ("database", "ashlar::Status s = db.transact([](auto& tx) { (void)tx.del(\"k\"); });", [],
-     "must return a Status"),
-    ("json", "(void)ashlar::JsonDatabase(db).transact([](auto&) { return true; });", [],
      "must return a Status"),
     ("key", "ashlar::make_key(\"price\", 1.5);", [], "a text, an integer or a time"),
 ])

@@ -23,7 +23,6 @@
 
 #include "ashlar/batch_job.h"
 #include "ashlar/document_calls.h"
-#include "ashlar/json.h"
 #include "ashlar/key.h"
 
 namespace ashlar {

@@ -15,12 +15,6 @@
 namespace ashlar::document_internal {
 
 using argument_internal::Text;
-using json_internal::Doubt;
-
-inline std::string undoubted(Result<std::string> text, const Doubt& doubt) {
-  if (doubt) throw Error(Status::invalid_argument(doubt->text()));
-  return or_throw(std::move(text));
-}
 
 // NOLINTBEGIN(google-explicit-constructor)
 
@@ -85,10 +79,7 @@ struct Value {
   Value(std::initializer_list<Element> elements) : Value(Element(elements).take()) {}
   template <typename T>
   Value(const T& value) {
-    if constexpr (has_json_form<T>()) {
-      Doubt doubt;
-      text = undoubted(json_internal::text_of(value, &doubt), doubt);
-    }
+    if constexpr (has_json_form<T>()) text = json_internal::text_of(value);
   }
 
   std::string text = "{}";
@@ -112,8 +103,13 @@ struct OptionalValue {
   static std::string read_as(std::string_view stored) {
     using Read = std::conditional_t<json_internal::Struct<T> && json_internal::ReadsUnordered<T>, T,
                                     nlohmann::json>;
-    const Result<Read> value = json_internal::value_of<Read>({}, stored);
-    return value.ok() ? Value(*value).text : "";
+    std::optional<Read> value;
+    try {
+      value.emplace(json_internal::value_of<Read>({}, stored));
+    } catch (const Error&) {
+      return "";
+    }
+    return Value(*value).text;
   }
 
   std::optional<std::string> text;
@@ -143,9 +139,16 @@ struct Query {
       text = text_of(given);
     }
   }
-  static std::string text_of(const json_internal::Object& object) {
-    Doubt doubt;
-    return undoubted(object.text(kWrites, &doubt), doubt);
+  static std::string text_of(const Json& json) {
+    if (json.is_object()) return json_internal::text_of(json);
+    if (!json.is_null())
+      argument_internal::refuse(R"(a filter or update must be an object, as in {{"name", value}})");
+    if (kWrites) {
+      argument_internal::refuse(
+          "the filter or update of a write is null, as a missing member is; to match all "
+          "documents, write {} or Json::object()");
+    }
+    return "{}";
   }
 
   std::string text = "{}";

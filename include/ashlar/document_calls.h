@@ -29,6 +29,8 @@ struct PatchOptions {
 
 namespace document_internal {
 
+using json_internal::value_of;
+
 template <typename T>
 std::optional<T> if_found(Result<T> result) {
   if (result.status().is(StatusCode::kNotFound)) return std::nullopt;
@@ -137,8 +139,9 @@ class Reads {
   }
   template <typename T = Json>
   Rows<T> values(Text prefix = {}, const RangeOptions& options = {}) const {
-    return {place_.database, entries(prefix, options),
-            [](const Entry& entry, std::string_view) { return decode<T>(entry.key, entry.value); }};
+    return {place_.database, entries(prefix, options), [](const Entry& entry, std::string_view) {
+              return value_of<T>(entry.key, entry.value);
+            }};
   }
   // The keys in [from, to) and their documents. An empty `to` means no upper bound.
   template <typename T = Json>
@@ -183,10 +186,15 @@ class Reads {
   template <typename T = Json>
   std::vector<std::pair<T, uint64_t>> count_by(Text prefix, Text field, const Filter& filter = {},
                                                const QueryOptions& options = {}) const {
-    return or_throw(
-        json_internal::counts_of<T>(field, place_.query(options, [&](auto& on, const auto& how) {
+    const std::vector<ValueCount> counts =
+        or_throw(place_.query(options, [&](auto& on, const auto& how) {
           return on.count_by(prefix, field, filter.text, how);
-        })));
+        }));
+    std::vector<std::pair<T, uint64_t>> all;
+    all.reserve(counts.size());
+    for (const ValueCount& each : counts)
+      all.emplace_back(value_of<T>(field, each.value), each.count);
+    return all;
   }
   template <typename T = Json>
   Rows<T> distinct(Text prefix, Text field, const Filter& filter = {},
@@ -217,14 +225,8 @@ class Reads {
 
  private:
   template <typename T>
-  static T decode(std::string_view key, std::string_view text) {
-    return or_throw(json_internal::value_of<T>(key, text));
-  }
-  template <typename T>
   static std::optional<T> decoded(std::string_view key, std::string_view text) {
-    Result<T> value = json_internal::value_of<T>(key, text);
-    or_throw(value.status());
-    return std::optional<T>(std::in_place, std::move(*value));
+    return std::optional<T>(std::in_place, value_of<T>(key, text));
   }
   template <typename T>
   static std::optional<T> if_stored(std::string_view key, const Result<std::string>& text) {
@@ -234,7 +236,7 @@ class Reads {
   }
   template <typename T>
   static Keyed<T> keyed(const Entry& entry, std::string_view /*name*/) {
-    return or_throw(json_internal::keyed<T>(entry.key, entry.value));
+    return {std::string(entry.key), value_of<T>(entry.key, entry.value)};
   }
   template <typename T>
   static Keyed<T> key_alone(const Entry& entry, std::string_view name) {
@@ -243,7 +245,7 @@ class Reads {
   }
   template <typename T>
   static T named(const Entry& entry, std::string_view name) {
-    return decode<T>(name, entry.value);
+    return value_of<T>(name, entry.value);
   }
   EntryRange entries(Text prefix, const RangeOptions& options) const {
     return place_.scan(options, [&](auto& on, auto... how) { return on.prefix(prefix, how...); });
@@ -343,8 +345,10 @@ class Calls : public Reads<Place> {
   template <typename T = Json>
   std::optional<Keyed<T>> update_one(Text prefix, const WriteFilter& filter, const Patch& patch,
                                      const QueryOptions& options = {}) {
-    return if_found(json_internal::keyed<T>(
-        place_.target().update_one(prefix, filter.text, patch.text, options)));
+    const std::optional<Document> changed =
+        if_found(place_.target().update_one(prefix, filter.text, patch.text, options));
+    if (!changed) return std::nullopt;
+    return Keyed<T>{changed->key, value_of<T>(changed->key, changed->value)};
   }
   // Both are atomic, and return the number of documents. The filter {} matches all.
   uint64_t update_where(Text prefix, const WriteFilter& filter, const Patch& patch,

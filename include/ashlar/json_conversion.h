@@ -1,5 +1,4 @@
-// Conversions between C++ values and JSON text, for ashlar/ashlar.h and ashlar/json.h. Include one
-// of those.
+// Conversions between C++ values and JSON text, for ashlar/ashlar.h. Include that header.
 #pragma once
 
 #include <algorithm>
@@ -11,30 +10,14 @@
 #include <string_view>
 #include <type_traits>
 #include <utility>
-#include <vector>
 
 #include "ashlar/database.h"
-
-#ifndef __cpp_exceptions
-#include "This header of Ashlar needs exceptions: without them, use ashlar/database.h"
-#endif
+#include "ashlar/error.h"
 
 namespace ashlar {
 
 // Keeps the order of an object's members.
 using Json = nlohmann::ordered_json;
-
-// The compact text of a document.
-//   kInvalidArgument  a string in it is not UTF-8.
-inline Result<std::string> to_json_text(const Json& document) {
-  try {
-    return document.dump();
-  } catch (const std::bad_alloc&) {
-    return Status::out_of_memory("no memory for a JSON text");
-  } catch (const Json::exception& error) {
-    return Status::invalid_argument(std::string("cannot be written as JSON: ") + error.what());
-  }
-}
 
 // A key and its document.
 template <typename T>
@@ -45,30 +28,7 @@ struct Keyed {
 
 namespace json_internal {
 
-// A conversion that works, but probably loses what the program meant, leaves a doubt. ashlar/json.h
-// passes it to warn(), and ashlar/ashlar.h throws.
-using Doubt = std::optional<Warning>;
-void warn(const Database& database, const Warning& warning);
 void warn(const Transaction& transaction, const Warning& warning);
-
-template <typename AnyJson>
-Result<AnyJson> parse(std::string_view text) {
-  // The parser takes a zero byte for the end of the text.
-  if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos) {
-    return Status::invalid_argument("not JSON at offset " + std::to_string(zero) + ": a zero byte");
-  }
-  try {
-    return Result<AnyJson>(AnyJson::parse(text.begin(), text.end()));
-  } catch (const std::bad_alloc&) {
-    return Status::out_of_memory("no memory for a JSON document");
-  } catch (const Json::parse_error& error) {
-    const std::size_t offset = error.byte > 0 ? error.byte - 1 : 0;
-    return Status::invalid_argument("not JSON at offset " + std::to_string(offset) + ": " +
-                                    error.what());
-  } catch (const Json::exception& error) {
-    return Status::invalid_argument(std::string("not JSON: ") + error.what());
-  }
-}
 
 // Returns the path, such as ".items[0].price", of the first scalar in `document` for which
 // is_wanted(scalar, counterpart) holds. The counterpart is at the same path in `other`, and is an
@@ -107,72 +67,53 @@ concept Struct =
     !std::is_convertible_v<const T&, Json> && std::is_constructible_v<nlohmann::json, const T&>;
 
 template <typename AnyJson>
-std::string dump(const AnyJson& document, Doubt* doubt) {
+std::string dump(const AnyJson& document) {
   const auto is_lost = [](const AnyJson& value, const AnyJson& /*same*/) {
     return value.is_discarded() ||
            (value.is_number_float() && !std::isfinite(value.template get<double>()));
   };
   if (const auto path = find_scalar(document, document, is_lost)) {
-    *doubt = {Warning::Kind::kArgument,
-              "JSON cannot hold a NaN, an infinity or the result of a failed parse",
-              "replace the value at $" + *path};
+    argument_internal::refuse(
+        "JSON cannot hold a NaN, an infinity or the result of a failed parse; replace the value "
+        "at $" +
+        *path);
   }
   return document.dump();
 }
 
+// Throws kInvalidArgument for what JSON cannot hold, such as a NaN or a string that is not UTF-8.
 template <typename T>
-Result<std::string> text_of(const T& value, Doubt* doubt) {
+std::string text_of(const T& value) {
   try {
-    if constexpr (std::is_same_v<T, nlohmann::json>) {
-      return dump(value, doubt);
-    } else {
-      return dump<std::conditional_t<Struct<T>, nlohmann::json, Json>>(value, doubt);
-    }
+    constexpr bool kIsUnordered = std::is_same_v<T, nlohmann::json> || Struct<T>;
+    return dump<std::conditional_t<kIsUnordered, nlohmann::json, Json>>(value);
   } catch (const std::bad_alloc&) {
-    return Status::out_of_memory("no memory for a JSON text");
+    throw Error(Status::out_of_memory("no memory for a JSON text"));
   } catch (const Json::exception& error) {
-    return Status::invalid_argument(std::string("cannot be written as JSON: ") + error.what());
+    argument_internal::refuse(std::string("cannot be written as JSON: ") + error.what());
   }
 }
 
-// A filter or an update. As a Json, a literal {} would be null, as a missing member is.
-// NOLINTBEGIN(google-explicit-constructor)
-class Object {
- public:
-  Object() = default;
-  Object(const Json& json) : given_(&json) {}
-  Object(Json::initializer_list_t members) : own_(Json(members)) {
-    // Braces around one Json.
-    if (own_->is_array() && own_->size() == 1 && own_->front().is_object())
-      own_ = Json(own_->front());
-  }
-  template <typename T>
-    requires std::is_convertible_v<const T&, Json>
-  Object(const T& value) : own_(std::in_place, static_cast<const Json&>(value)) {}
-
-  // Null stands for an empty object, and leaves a doubt if the call writes.
-  Result<std::string> text(bool writes, Doubt* doubt) const {
-    const Json* const json = own_ ? &*own_ : given_;
-    if (json != nullptr && json->is_object()) return text_of(*json, doubt);
-    if (json != nullptr && !json->is_null()) {
-      return Status::invalid_argument(
-          R"(a filter or update must be an object, as in {{"name", value}})");
-    }
-    if (json != nullptr && writes) {
-      *doubt = {Warning::Kind::kArgument,
-                "the filter or update of a write is null, as a missing member is",
-                "to match all documents, write {} or Json::object()"};
-    }
-    return std::string("{}");
-  }
-
- private:
-  const Json* given_ = nullptr;
-  std::optional<Json> own_;
-};
-// NOLINTEND(google-explicit-constructor)
-
 // --- Reading ---
+
+[[noreturn]] inline void refuse_stored(std::string_view key, const std::string& problem) {
+  argument_internal::refuse(std::string(key) + ": " + problem);
+}
+
+template <typename AnyJson>
+AnyJson parse(std::string_view key, std::string_view text) {
+  // The parser takes a zero byte for the end of the text.
+  if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos)
+    refuse_stored(key, "not JSON at offset " + std::to_string(zero) + ": a zero byte");
+  try {
+    return AnyJson::parse(text.begin(), text.end());
+  } catch (const Json::parse_error& error) {
+    const std::size_t offset = error.byte > 0 ? error.byte - 1 : 0;
+    refuse_stored(key, "not JSON at offset " + std::to_string(offset) + ": " + error.what());
+  } catch (const Json::exception& error) {
+    refuse_stored(key, std::string("not JSON: ") + error.what());
+  }
+}
 
 // Whether `read` differs from `stored`, and static_cast may have made one of the other.
 template <typename AnyJson>
@@ -242,58 +183,28 @@ concept ReadsUnordered = !std::is_same_v<T, Json> && requires(T value) {
   nlohmann::adl_serializer<T>::from_json(nlohmann::json(), value);
 };
 
-// The message of an error starts with `key`.
+// Throws kInvalidArgument, with a message that starts with `key`, if the text does not fit T.
 template <typename T>
-Result<T> value_of(std::string_view key, std::string_view text) {
+T value_of(std::string_view key, std::string_view text) {
   static_assert(!std::is_same_v<T, std::string_view>, "a view would dangle: read a std::string");
   using AnyJson = std::conditional_t<ReadsUnordered<T>, nlohmann::json, Json>;
-  Result<AnyJson> document = parse<AnyJson>(text);
-  const auto named = [&](StatusCode code, std::string_view message) {
-    return Status(code, std::string(key) + ": " + std::string(message));
-  };
-  if (!document.ok()) return named(document.status().code(), document.status().message());
   try {
+    auto document = parse<AnyJson>(key, text);
     if constexpr (std::is_same_v<T, AnyJson>) {
       return document;
     } else {
-      Result<T> value(document->template get<T>());
+      T value = document.template get<T>();
       if constexpr (std::is_constructible_v<AnyJson, const T&>) {
-        if (const auto path = find_narrowed(*document, *value)) {
-          return named(StatusCode::kInvalidArgument,
-                       "the number at $" + *path + " does not fit its C++ type");
-        }
+        if (const auto path = find_narrowed(document, value))
+          refuse_stored(key, "the number at $" + *path + " does not fit its C++ type");
       }
       return value;
     }
   } catch (const std::bad_alloc&) {
-    return Status::out_of_memory("no memory for a JSON document");
+    throw Error(Status::out_of_memory("no memory for a JSON document"));
   } catch (const Json::exception& error) {
-    return named(StatusCode::kInvalidArgument, error.what());
+    refuse_stored(key, error.what());
   }
-}
-
-template <typename T>
-Result<Keyed<T>> keyed(std::string_view key, std::string_view text) {
-  Result<T> value = value_of<T>(key, text);
-  if (!value.ok()) return value.status();
-  return Keyed<T>{std::string(key), *std::move(value)};
-}
-template <typename T>
-Result<Keyed<T>> keyed(const Result<Document>& found) {
-  return found.ok() ? keyed<T>(found->key, found->value) : found.status();
-}
-
-template <typename T>
-Result<std::vector<std::pair<T, uint64_t>>> counts_of(
-    std::string_view field, const Result<std::vector<ValueCount>>& counts) {
-  if (!counts.ok()) return counts.status();
-  std::vector<std::pair<T, uint64_t>> all;
-  for (const ValueCount& each : *counts) {
-    Result<T> value = value_of<T>(field, each.value);
-    if (!value.ok()) return value.status();
-    all.emplace_back(*std::move(value), each.count);
-  }
-  return all;
 }
 
 }  // namespace json_internal

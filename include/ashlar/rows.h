@@ -120,7 +120,7 @@ template <typename T = Json>
 T document_of(const Change& change) {
   if (change.kind != Change::Kind::kSet)
     throw Error(Status::invalid_argument(change.key + ": only a set has a document"));
-  return or_throw(json_internal::value_of<T>(change.key, change.value));
+  return json_internal::value_of<T>(change.key, change.value);
 }
 
 // A ChangeFeed that throws its errors. A loop over it waits for each commit, until interrupt():

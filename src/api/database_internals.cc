@@ -25,11 +25,8 @@ std::unique_ptr<Database> DatabaseInternals::with_delegate(
 #pragma GCC visibility push(default)
 namespace json_internal {
 
-// ashlar/json_conversion.h declares these. The library does not include it, and so builds without
+// ashlar/json_conversion.h declares this. The library does not include it, and so builds without
 // nlohmann-json.
-void warn(const Database& database, const Warning& warning) {
-  DatabaseInternals::usage_check(database)->warn(warning);
-}
 void warn(const Transaction& transaction, const Warning& warning) {
   if (UsageCheck* const check = DatabaseInternals::usage_check(transaction)) check->warn(warning);
 }
