@@ -401,11 +401,9 @@ TEST(Arguments, TextThatCannotBeReadThrows) {
   const TemporaryFolder folder;
   const auto db = Database::open(folder / "db").value();
   const char* const null = std::getenv("ASHLAR_NO_SUCH_VARIABLE");
-  const std::string other = "Alice";
   EXPECT_ERROR(static_cast<void>(db->delete_where("", null)), "null pointer");
-  EXPECT_ERROR(static_cast<void>(db->set("k", {"name", other.c_str()})), "is not text");
-  EXPECT_ERROR(static_cast<void>(db->set("k", {"age", other.size()})), "is not text");
-  ASSERT_TRUE(db->set({"k\0", 2}, {other.begin(), other.begin() + 2}).ok());
+  EXPECT_ERROR(static_cast<void>(db->get(null)), "null pointer");
+  ASSERT_TRUE(db->set(std::string_view("k\0", 2), "Al").ok());
   const auto keys = std::views::iota(1, 3) | std::views::transform([](int size) {
                       return std::string("k\0", static_cast<std::size_t>(size));
                     });

@@ -18,18 +18,14 @@ PRELUDE = """
 #include <iostream>
 #include <set>
 using namespace ashlar;
-// A released program may use these names.
-struct Db {}; struct Error {}; struct Time {}; struct Text {}; struct Tx {}; struct Rows {};
-Db a; Error b; Time c; Text d; Tx e; Rows f;
 std::ostream& operator<<(std::ostream& out, StatusCode) { return out; }
-struct Record { char name[8]; unsigned size : 3; bool flag : 1; };
+struct Record { char name[8]; bool flag : 1; };
 extern Database* db; extern Transaction tx; extern ChangeFeed feed;
 extern std::filesystem::path path; extern std::vector<std::string> keys; extern std::string s;
-struct [[gnu::packed]] Packed { char tag; const char* data; unsigned size; };
-struct Slice { operator const char*() const; };
+struct [[gnu::packed]] Packed { char tag; const char* data; };
 struct Counter { operator int64_t(); };
 template <typename E> requires std::is_enum_v<E> std::ostream& operator<<(std::ostream&, E);
-extern Packed packed; extern const Record fixed; extern char unbounded[];
+extern Packed packed; extern char unbounded[];
 extern Record record; extern int number;
 void use(const auto&...) {}
 """
@@ -39,26 +35,19 @@ RIGHT = [
     'use(tx.prefix("a", true, 2), tx.range("a", {}, {}, 2), tx.keys("a", record.flag))',
     'std::atomic<bool> flag; std::atomic<int> n; use(tx.prefix("a", flag), db->increment("k", n))',
     'use(db->increment("k", -1), db->increment("k", s.size()), db->increment("k", {}))',
-    'use(db->set({"a\\0b", 3}, {}), db->set({s.data(), s.size()}, {s.begin(), s.end()}))',
-    'use(db->set({record.name, record.size}, {record.name, record.name + 2}), db->get({}))',
-    'use(db->set("k", {nullptr, 0}), db->set(s + "x", db->get_pinned("k").value()))',
-    'use(db->set(packed.data, {packed.data, packed.size}), db->set({Slice(), 3}, {s.data(), {}}))',
-    'use(db->set({fixed.name, 3}, {fixed.name, fixed.size}), db->set(unbounded, {unbounded, 2}))',
-    'use(db->set({s.data(), 0}, {s.data(), s.data() + 1}), db->set({record.name, 2}, record.name))',
+    'use(db->set(s + "x", db->get_pinned("k").value()), db->set("k", {}), db->get({}))',
+    'use(db->set(packed.data, record.name), db->get(unbounded), tx.get(path, &s))',
     'use(db->increment("k", Counter())); std::cout << IndexState::kReady',
     'use(db->compare_and_set("k", {}, s), db->compare_and_set("k", "a", std::nullopt))',
-    'use(tx.compare_and_set("k", std::optional(s), {{s.data(), s.size()}}))',
+    'use(tx.compare_and_set("k", std::optional(s), std::string_view(s)))',
     'use(db->get_many({"a", "b"}), db->get_many({}), get_each(*db, {"a", s}), get_each(*db, {}))',
     'use(db->get_many(keys), tx.get_many(std::set<std::string>()), get_each(*db, keys))',
     'std::vector<std::optional<std::string>> v; use(db->get_many(keys, &v), tx.get_many(keys, &v))',
-    'use(get_each(*db, {keys.begin(), keys.end()}), db->get_many({keys.begin(), keys.end()}))',
     'use(Database::open(path), Database::connect(path / "a"), db->backup(path))',
     'use(db->checkpoint(path), restore_backup(path, path), repair(path, path, {}, nullptr))',
     'std::cout << Status() << Status().code() << db->get_pinned("k").value()',
     'use(std::bind_front(&Database::set, db)("k", s, WriteOptions{}), &Database::open)',
     'auto scan = &Transaction::prefix; use((tx.*scan)("a", false, 2))',
-    'Status (Database::*get)(std::string_view, std::string*, const ReadOptions&) const'
-    ' = &Database::get; use(get)',
     'auto cats = db->prefix("a"); for (Entry cat : cats | std::views::take(2)) use(cat)',
     'use(std::ranges::take_view<KeyRange>(db->keys("a"), 2).base().status())',
 ]
@@ -78,7 +67,7 @@ WARNED = {
 REFUSED = [
     'use(db->set("balance", 0))', 'use(tx.insert("k", nullptr))', 'use(db->add("k", NULL))',
     'use(db->set("k", {"name", "Alice"}))', 'use(tx.set("k", {{"name", "Alice"}}))',
-    'use(db->set("k", {"age", 30}))',
+    'use(db->set("k", {"age", 30}))', 'use(db->get({"name", "Alice"}))',
     'use(db->set("k", {"ok", true}))', 'use(db->set("k", {s.c_str(), "Alice"}))',
     'Batch().set("k", 0)', 'Update().set("n", 0)', 'Update().merge({"name", "Alice"})',
     'use(db->find("a", {{"name", "Alice"}}))', 'use(tx.delete_where("a", 0))',
@@ -127,10 +116,8 @@ def test_one_macro_turns_the_warnings_off(diagnose):
 
 def test_what_is_not_text_is_refused(diagnose):
     output = diagnose(program(REFUSED))
-    # An error in a constant expression is reported in the header, after the statement's line.
-    lines = {int(line) - FIRST_LINE
-             for line in re.findall(r"^<stdin>:(\d+):\d+: +(?:error|in .constexpr)", output, re.M)}
-    assert [each for at, each in enumerate(REFUSED) if at not in lines] == []
+    errors = messages(output, "error")
+    assert [each for at, each in enumerate(REFUSED) if at not in errors] == []
 
 
 @pytest.mark.parametrize("header, body, flags, advice", [

@@ -57,7 +57,7 @@ TEST(BadCall, AValueOverOneGibibyteIsRefused) {
   // Never touched, so it takes no memory.
   const std::size_t bytes = (std::size_t{1} << 30) + 1;
   const std::unique_ptr<char[]> zeros(new char[bytes]);
-  EXPECT_CODE(database->set("k", {zeros.get(), bytes}), kTooLarge);
+  EXPECT_CODE(database->set("k", std::string_view(zeros.get(), bytes)), kTooLarge);
   EXPECT_CODE(database->get("k"), kNotFound);
 }
 

@@ -123,7 +123,7 @@ TEST_F(KeySpaceTest, PointOperationsMeanTheSameKey) {
 
 TEST_F(KeySpaceTest, SeveralKeysAtOnceMeanTheSame) {
   const std::vector<std::string> keys = edge_keys();
-  const auto values = db_->get_many({keys.begin(), keys.end()});
+  const auto values = db_->get_many(keys);
   ASSERT_OK(values);
   ASSERT_EQ(values->size(), keys.size());
   for (std::size_t i = 0; i < keys.size(); ++i) EXPECT_EQ((*values)[i], "value of " + keys[i]);

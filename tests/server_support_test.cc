@@ -132,7 +132,7 @@ TEST(NoWait, GetManyStaysOnItsThread) {
   ASSERT_OK(db->get(keys.front()));
   const uint64_t reads = sim.calls(SimCall::kRead);
   const NoWaitScope scope;
-  EXPECT_CODE(db->get_many({keys.begin(), keys.end()}), kBusy);
+  EXPECT_CODE(db->get_many(keys), kBusy);
   EXPECT_EQ(sim.calls(SimCall::kRead), reads);
 }
 

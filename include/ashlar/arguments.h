@@ -4,7 +4,6 @@
 // They are types rather than further overloads, so that &Database::set names one function.
 #pragma once
 
-#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
@@ -36,56 +35,11 @@ concept FilesystemPath = requires(const T& path) {
   std::string_view(path.native());
 };
 
-// What std::string_view would take for a null pointer.
-template <typename T>
-concept Null = std::is_integral_v<T> || std::is_null_pointer_v<T>;
-
 // A class that converts to `Target`. A conversion cannot be followed by another one implicitly.
 template <typename T, typename Target>
 concept ClassFor = std::is_class_v<std::remove_cvref_t<T>> && std::is_convertible_v<T, Target>;
 
-inline constexpr std::string_view kPairIsNoText =
-    "{name, value} is not text; ashlar/ashlar.h stores documents";
-
 // NOLINTBEGIN(google-explicit-constructor, bugprone-forwarding-reference-overload)
-
-// As a parameter it takes what a T would, but is a worse match than an array.
-template <typename T>
-struct Plain {
-  constexpr Plain(T given = {}) : value(given) {}
-  template <ClassFor<T> Given>
-  constexpr Plain(Given&& given) : value(std::forward<Given>(given)) {}
-
-  T value;
-};
-
-struct EndPointer {
-  template <OneOf<char*, const char*> Pointer>
-  constexpr EndPointer(Pointer given) : value(given) {}
-
-  const char* value;
-};
-
-// The 3 of {"a\0b", 3}. The 30 of {"age", 30} does not compile.
-template <std::size_t kArraySize>
-struct LengthInArray {
-  template <std::same_as<int> Int>
-  consteval LengthInArray(Int&& length) : value(checked(length)) {}
-  template <std::integral Number>
-  constexpr LengthInArray(const Number& length) : value(static_cast<std::size_t>(length)) {
-    if (value < SIZE_MAX / 2) checked(length);  // each call refuses a longer text itself
-  }
-  template <OneOf<bool, char> Other>
-  LengthInArray(Other&&) = delete;  // {name, value} is not text: see ashlar/ashlar.h
-
-  // An array of one character may be the start of a longer record.
-  static constexpr std::size_t checked(auto length) {
-    if (kArraySize > 1 && static_cast<std::size_t>(length) > kArraySize) refuse(kPairIsNoText);
-    return static_cast<std::size_t>(length);
-  }
-
-  std::size_t value;
-};
 
 // A std::string_view, or a std::filesystem::path. It refers to its argument.
 class Text : public std::string_view {
@@ -97,28 +51,6 @@ class Text : public std::string_view {
   template <FilesystemPath T>
   Text(const T& path) : std::string_view(path.native()) {}
   Text(std::nullptr_t) = delete;  // 0 is not text: write "0", or use ashlar/ashlar.h
-
-  // {data, size}
-  constexpr Text(Plain<const char*> data, Plain<std::size_t> size)
-      : std::string_view(data.value, size.value) {}
-  template <std::size_t kSize>
-  constexpr Text(char (&buffer)[kSize], Plain<std::size_t> size)
-      : std::string_view(buffer, size.value) {}
-  template <std::size_t kSize>
-  constexpr Text(const char (&literal)[kSize], std::type_identity_t<LengthInArray<kSize>> size)
-      : std::string_view(literal, size.value) {}
-
-  // {begin, end}
-  template <typename Begin, typename End>
-    requires std::is_class_v<Begin> && std::sized_sentinel_for<End, Begin>
-  constexpr Text(Begin begin, End end) : std::string_view(begin, end) {}
-  constexpr Text(Plain<const char*> begin, EndPointer end)
-      : std::string_view(begin.value, end.value) {}
-  template <std::size_t kSize>
-  constexpr Text(const char (&literal)[kSize], EndPointer end)
-      : std::string_view(literal, LengthInArray<kSize>::checked(end.value - literal)) {}
-  template <typename Name, std::size_t kSize>
-  Text(Name&&, const char (&)[kSize]) = delete;  // {name, value} is not text: see ashlar/ashlar.h
 
  private:
   static constexpr std::string_view implicitly(std::string_view text) { return text; }
@@ -187,9 +119,6 @@ class Keys {
   Keys() = default;
   Keys(const std::vector<std::string_view>& keys) : given_(&keys) {}
   Keys(std::initializer_list<Text> keys) : views_(keys.begin(), keys.end()) {}
-  template <typename Iterator>
-    requires(!Textual<Iterator>)
-  Keys(Iterator begin, Iterator end) : views_(begin, end) {}
   template <OtherKeyRange Range>
   Keys(Range&& keys) {
     using Iterator = decltype(std::ranges::begin(keys));

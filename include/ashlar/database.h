@@ -84,9 +84,10 @@ struct VerifyReport {
 std::string new_id();
 
 class Database {
-  // Text is a std::string_view or a path, and Integer an int64_t.
+  // Text is a std::string_view or a path, Keys any range of texts, and Integer an int64_t.
   using Text = argument_internal::Text;
   using OptionalText = argument_internal::OptionalText;
+  using Keys = argument_internal::Keys;
   using Integer = argument_internal::Integer;
 
  public:
@@ -153,10 +154,9 @@ class Database {
   Result<bool> insert(Text key, Text value, const WriteOptions& options = {});
 
   // kNotFound when there is no such key, or it has expired.
-  Result<std::string> get(std::string_view key, const ReadOptions& options = {}) const;
+  Result<std::string> get(Text key, const ReadOptions& options = {}) const;
   // The same into a string whose capacity is reused; `*value` is unspecified after an error.
-  Status get(std::string_view key, std::string* value, const ReadOptions& options = {}) const;
-  Status get(argument_internal::Null auto key, auto&&...) const = delete;  // a key is text
+  Status get(Text key, std::string* value, const ReadOptions& options = {}) const;
   // The same without a copy where the engine can: the value stays in the engine's memory, pinned.
   // That is quicker from some KiB on; values of less than 1 KiB are copied nevertheless.
   Result<PinnedValue> get_pinned(Text key, const ReadOptions& options = {}) const;
@@ -177,22 +177,11 @@ class Database {
   // is not there. In less time than as many calls of get(), as the keys wait for memory together.
   //   kTooLarge         a key over 64 KiB.
   //   kInvalidArgument  an empty key.
-  Result<std::vector<std::optional<std::string>>> get_many(
-      const std::vector<std::string_view>& keys, const ReadOptions& options = {}) const;
+  Result<std::vector<std::optional<std::string>>> get_many(const Keys& keys,
+                                                           const ReadOptions& options = {}) const;
   // The same into strings whose capacity is reused; `*values` is unspecified after an error.
-  Status get_many(const std::vector<std::string_view>& keys,
-                  std::vector<std::optional<std::string>>* values,
+  Status get_many(const Keys& keys, std::vector<std::optional<std::string>>* values,
                   const ReadOptions& options = {}) const;
-  // Both also take other ranges of keys, such as a std::vector<std::string>.
-  template <argument_internal::OtherKeyRange Range>
-  auto get_many(Range&& keys, const ReadOptions& options = {}) const {
-    return get_many(argument_internal::Keys(keys).views(), options);
-  }
-  template <argument_internal::OtherKeyRange Range>
-  Status get_many(Range&& keys, std::vector<std::optional<std::string>>* values,
-                  const ReadOptions& options = {}) const {
-    return get_many(argument_internal::Keys(keys).views(), values, options);
-  }
 
   // Entries with from <= key < to; an empty `to` means no upper bound. With `reverse`, from the
   // largest down.

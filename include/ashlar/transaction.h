@@ -40,8 +40,13 @@
 #include "ashlar/update.h"
 
 namespace ashlar {
-class TransactionState;  // internal, so not exported
-}
+// Internal, so not exported.
+class TransactionState;
+namespace rpc {
+class TransactionDelegate;
+struct TransactionAccess;
+}  // namespace rpc
+}  // namespace ashlar
 
 #pragma GCC visibility push(default)
 namespace ashlar {
@@ -84,9 +89,11 @@ struct TransactionOptions {
 //
 // Threads: one at a time.
 class Transaction {
-  // Text is a std::string_view or a path, Flag a bool, and Integer an int64_t.
+  // Text is a std::string_view or a path, Keys any range of texts, Flag a bool, and Integer an
+  // int64_t.
   using Text = argument_internal::Text;
   using OptionalText = argument_internal::OptionalText;
+  using Keys = argument_internal::Keys;
   using Flag = argument_internal::Flag;
   using Integer = argument_internal::Integer;
 
@@ -99,17 +106,10 @@ class Transaction {
   Status set(Text key, Text value, std::chrono::milliseconds ttl = std::chrono::milliseconds{0});
   Result<std::string> add(Text prefix, Text value, std::chrono::milliseconds ttl = {});
   Result<bool> insert(Text key, Text value, std::chrono::milliseconds ttl = {});
-  Result<std::string> get(std::string_view key);
-  Status get(std::string_view key, std::string* value);
-  Status get(argument_internal::Null auto key, auto&&...) = delete;  // a key is text
-  Result<std::vector<std::optional<std::string>>> get_many(
-      const std::vector<std::string_view>& keys);
-  Status get_many(const std::vector<std::string_view>& keys,
-                  std::vector<std::optional<std::string>>* values);
-  template <argument_internal::OtherKeyRange Range, typename... Values>
-  auto get_many(Range&& keys, Values*... values) {
-    return get_many(argument_internal::Keys(keys).views(), values...);
-  }
+  Result<std::string> get(Text key);
+  Status get(Text key, std::string* value);
+  Result<std::vector<std::optional<std::string>>> get_many(const Keys& keys);
+  Status get_many(const Keys& keys, std::vector<std::optional<std::string>>* values);
   Status del(Text key);
   Result<bool> exists(Text key);
   Result<CollectionValue> get_collection(Text key);
@@ -155,9 +155,7 @@ class Transaction {
   Result<Explanation> explain(Text prefix, Text filter, const QueryOptions& options = {});
 
   Result<std::string> get_path(Text key, Text path);
-  Status update(std::string_view key, const Update& update);
-  Status update(std::string_view key, const Update& update, std::chrono::milliseconds ttl);
-  Status update(argument_internal::Null auto key, auto&&...) = delete;  // a key is text
+  Status update(Text key, const Update& update, std::chrono::milliseconds ttl = {});
 
   // Marks the writes so far under a name; a later one of the same name hides the earlier.
   Status savepoint(std::string_view name);
@@ -179,8 +177,11 @@ class Transaction {
 
  private:
   friend struct DatabaseInternals;
+  friend struct rpc::TransactionAccess;
 
+  // One of these is set, until the transaction is moved from.
   std::shared_ptr<TransactionState> state_;
+  std::shared_ptr<rpc::TransactionDelegate> delegate_;  // in a database from connect()
 };
 
 }  // namespace ashlar

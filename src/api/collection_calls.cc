@@ -63,7 +63,7 @@ Result<CollectionValue> Database::get_collection(Text key, const ReadOptions& op
 
 Result<CollectionValue> Transaction::get_collection(Text key) {
   if (state_ != nullptr) return read_collection(*state_, key);
-  return rpc::delegate_of(state_)->ask<CollectionValue>(
+  return rpc::delegate_of(*this).ask<CollectionValue>(
       {.method = rpc::Method::kGetCollection, .key = key});
 }
 

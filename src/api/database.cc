@@ -96,7 +96,7 @@ auto begin_checked(const Database& database, const TransactionOptions& options,
     transaction = &*begun;
   }
   if (transaction == nullptr || !inner.is_outermost()) return begun;
-  TransactionUsage& usage = rpc::usage_of(DatabaseInternals::state(*transaction));
+  TransactionUsage& usage = rpc::usage_of(*transaction);
   usage.sink = std::static_pointer_cast<UsageSink>(DatabaseInternals::lease(database));
   usage.may_write = !options.read_only;
   return begun;
@@ -234,7 +234,7 @@ Status Database::set(Text key, Text value, const WriteOptions& options) {
       });
 }
 
-Status Database::get(std::string_view key, std::string* value, const ReadOptions& options) const {
+Status Database::get(Text key, std::string* value, const ReadOptions& options) const {
   if (engine_ == nullptr) [[unlikely]] {
     if (const auto local = parts_->delegate->direct_reader(options.snapshot)) {
       return local->get(key, value);
@@ -260,7 +260,7 @@ Status Database::get(std::string_view key, std::string* value, const ReadOptions
   return {};
 }
 
-Result<std::string> Database::get(std::string_view key, const ReadOptions& options) const {
+Result<std::string> Database::get(Text key, const ReadOptions& options) const {
   std::string value;
   ASHLAR_TRY(get(key, &value, options));
   return value;
@@ -337,9 +337,9 @@ Result<bool> Database::exists(Text key, const ReadOptions& options) const {
 
 // --- Many keys -------------------------------------------------------------------------------
 
-Status Database::get_many(const std::vector<std::string_view>& keys,
-                          std::vector<std::optional<std::string>>* values,
+Status Database::get_many(const Keys& given, std::vector<std::optional<std::string>>* values,
                           const ReadOptions& options) const {
+  const std::vector<std::string_view>& keys = given.views();
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->ask(
         {.method = Method::kGetMany, .keys = &keys, .snapshot = options.snapshot}, values);
@@ -353,7 +353,7 @@ Status Database::get_many(const std::vector<std::string_view>& keys,
 }
 
 Result<std::vector<std::optional<std::string>>> Database::get_many(
-    const std::vector<std::string_view>& keys, const ReadOptions& options) const {
+    const Keys& keys, const ReadOptions& options) const {
   std::vector<std::optional<std::string>> values;
   ASHLAR_TRY(get_many(keys, &values, options));
   return values;
@@ -623,7 +623,7 @@ Status Database::begin_transaction(const TransactionOptions& options) {
                               : parts_->delegate->try_begin(options, {});
   };
   ASHLAR_TRY_ASSIGN(Transaction begun, begin_checked(*this, options, try_begin));
-  rpc::usage_of(DatabaseInternals::state(begun)).release_database();  // which owns it
+  rpc::usage_of(begun).release_database();  // which owns it
   parts_->thread_transactions().bind(std::move(begun), options);
   return {};
 }
@@ -677,7 +677,7 @@ Status Database::run_attempts(const TransactionOptions& options,
     Transaction transaction = begin_attempt(conflicts, conflicts == kMostConflicts, options);
     // A body that writes through the database must not wait for its own turn.
     if (const auto& state = DatabaseInternals::state(transaction)) state->lend_turn();
-    const OutsideWrites outside(&rpc::usage_of(DatabaseInternals::state(transaction)));
+    const OutsideWrites outside(&rpc::usage_of(transaction));
     Status done = run_body(transaction, body);
     if (done.ok() && transaction.is_open()) done = transaction.commit();
     if (done.is(StatusCode::kConflict))

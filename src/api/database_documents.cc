@@ -146,19 +146,14 @@ Result<std::string> Transaction::get_path(Text key, Text path) {
   return text_at(key, value, path);
 }
 
-Status Transaction::update(std::string_view key, const Update& update) {
-  return this->update(key, update, {});
-}
-
-Status Transaction::update(std::string_view key, const Update& update,
-                           std::chrono::milliseconds ttl) {
+Status Transaction::update(Text key, const Update& update, std::chrono::milliseconds ttl) {
   const rpc::Call call{
       .method = Method::kUpdate, .key = key, .update = &update, .write = {.ttl = ttl}};
-  rpc::usage_of(state_).note_write(key, update.is_upsert());
+  rpc::usage_of(*this).note_write(key, update.is_upsert());
   const InnerCalls inner;
   if (UsageCheck* check = inner.is_outermost() ? DatabaseInternals::usage_check(*this) : nullptr)
     ASHLAR_TRY(check->check_write(call));
-  if (state_ == nullptr) return rpc::delegate_of(state_)->perform(call);
+  if (state_ == nullptr) return rpc::delegate_of(*this).perform(call);
   ASHLAR_TRY(state_->usable());
   ASHLAR_TRY_ASSIGN(const uint64_t new_expires_at_ms, state_->expiry_of(ttl));
   ASHLAR_TRY_ASSIGN(JsonUpdate changes, parse_changes(update));

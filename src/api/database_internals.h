@@ -55,11 +55,11 @@ struct DatabaseInternals {
     return database.leases_[ShardedCounter::this_thread_shard()];
   }
   static std::shared_ptr<void> lease(const Transaction& transaction) {
-    return rpc::usage_of(transaction.state_).sink;
+    return rpc::usage_of(transaction).sink;
   }
   // Null if the library has begun the transaction.
   static UsageCheck* usage_check(const Transaction& transaction) {
-    return dynamic_cast<UsageCheck*>(rpc::usage_of(transaction.state_).sink.get());
+    return dynamic_cast<UsageCheck*>(rpc::usage_of(transaction).sink.get());
   }
   // Its state; also null if that is in another process.
   static TransactionState* bound_transaction(const Database& database) {

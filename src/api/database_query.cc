@@ -92,7 +92,7 @@ Outcome run_through(rpc::Delegate& delegate, const rpc::Call& call) {
 template <typename Outcome>
 Outcome run_on(const Transaction& transaction, const rpc::Call& call) {
   const std::shared_ptr<TransactionState>& state = DatabaseInternals::state(transaction);
-  if (state == nullptr) return run_through<Outcome>(*rpc::delegate_of(state), call);
+  if (state == nullptr) return run_through<Outcome>(rpc::delegate_of(transaction), call);
   if (call.snapshot != nullptr)
     return Outcome(Status::invalid_argument("a query in a transaction takes no snapshot"));
   if (Status usable = state->usable(); !usable.ok()) return Outcome(std::move(usable));
@@ -126,7 +126,7 @@ Outcome run_on(const Database& database, const rpc::Call& call) {
 }
 
 Changed change_on(const Transaction& transaction, const rpc::Call& call) {
-  TransactionUsage& usage = rpc::usage_of(DatabaseInternals::state(transaction));
+  TransactionUsage& usage = rpc::usage_of(transaction);
   OutsideWrites::note({}, &usage);
   if (call.method != Method::kUpdateOne) usage.has_bulk_change = true;
   return run_on<Changed>(transaction, call);
@@ -253,9 +253,8 @@ Outcome run_query(Target& target, rpc::Call call) {
     check->check_result(call, is_empty, may_have_times(outcome, call));
   if constexpr (std::is_same_v<Outcome, DocumentRange>) {
     if constexpr (std::is_same_v<Target, Transaction>) {
-      outcome =
-          watch_loop(std::move(outcome), DatabaseInternals::state(target), end_of_prefix(call.key),
-                     call.query->sort.empty() && call.query->limit == UINT64_MAX);
+      outcome = watch_loop(std::move(outcome), target, end_of_prefix(call.key),
+                           call.query->sort.empty() && call.query->limit == UINT64_MAX);
     }
     if (outcome.status().ok()) {
       outcome = Outcome(std::make_unique<ShapedCursor>(

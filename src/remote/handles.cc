@@ -225,8 +225,8 @@ Transaction make_transaction(Counterpart counterpart, const TransactionOptions& 
 }
 
 Counterpart counterpart_of(const Transaction& transaction) {
-  const auto* const delegate =
-      dynamic_cast<RemoteTransaction*>(rpc::delegate_of(DatabaseInternals::state(transaction)));
+  if (DatabaseInternals::state(transaction) != nullptr) return nullptr;
+  const auto* const delegate = dynamic_cast<RemoteTransaction*>(&rpc::delegate_of(transaction));
   return delegate != nullptr ? delegate->counterpart() : nullptr;
 }
 

@@ -7,13 +7,7 @@
 namespace ashlar::rpc {
 namespace {
 
-struct DelegateOwner {
-  void operator()(TransactionState* /*null*/) { delegate.reset(); }
-
-  std::shared_ptr<TransactionDelegate> delegate;
-};
-
-// Stands in for the state of a Transaction that was moved from.
+// The delegate of a Transaction that was moved from.
 class MovedTransaction final : public TransactionDelegate {
  public:
   Result<Answer> run(const Call& call) override {
@@ -27,6 +21,11 @@ class MovedTransaction final : public TransactionDelegate {
 };
 
 }  // namespace
+
+struct TransactionAccess {
+  static auto& state(auto& transaction) { return transaction.state_; }
+  static auto& delegate(auto& transaction) { return transaction.delegate_; }
+};
 
 Result<Answer> answer_of(Status status) {
   if (!status.ok()) return status;
@@ -42,20 +41,25 @@ Status Delegate::perform(const Call& call) {
 }
 
 Transaction delegating_transaction(std::shared_ptr<TransactionDelegate> delegate) {
-  return Transaction(
-      std::shared_ptr<TransactionState>(nullptr, DelegateOwner{std::move(delegate)}));
+  Transaction transaction(nullptr);
+  TransactionAccess::delegate(transaction) = std::move(delegate);
+  return transaction;
 }
 
-TransactionDelegate* delegate_of(const std::shared_ptr<TransactionState>& state) {
-  const auto* const owner = std::get_deleter<DelegateOwner>(state);
-  if (owner != nullptr) return owner->delegate.get();
-  if (state != nullptr) return nullptr;
+TransactionDelegate& delegate_of(const Transaction& transaction) {
+  if (const auto& delegate = TransactionAccess::delegate(transaction)) return *delegate;
   static auto* const kMoved = new MovedTransaction;  // static destructors may need it
-  return kMoved;
+  return *kMoved;
 }
 
-TransactionUsage& usage_of(const std::shared_ptr<TransactionState>& state) {
-  return state != nullptr ? state->usage() : delegate_of(state)->usage;
+TransactionUsage& usage_of(const Transaction& transaction) {
+  const auto& state = TransactionAccess::state(transaction);
+  return state != nullptr ? state->usage() : delegate_of(transaction).usage;
+}
+
+std::shared_ptr<TransactionUsage> shared_usage_of(const Transaction& transaction) {
+  if (const auto& state = TransactionAccess::state(transaction)) return {state, &state->usage()};
+  return {TransactionAccess::delegate(transaction), &usage_of(transaction)};
 }
 
 Updated updated_one(const Document& document) {

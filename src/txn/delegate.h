@@ -142,12 +142,12 @@ class TransactionDelegate : public Delegate {
   TransactionUsage usage;
 };
 
-// The state of a Transaction that has a delegate is a null pointer whose deleter owns the delegate.
-// Transaction therefore keeps the size that released programs were compiled with.
 Transaction delegating_transaction(std::shared_ptr<TransactionDelegate> delegate);
-// Null for the state of any other transaction.
-[[gnu::cold]] TransactionDelegate* delegate_of(const std::shared_ptr<TransactionState>& state);
-TransactionUsage& usage_of(const std::shared_ptr<TransactionState>& state);
+// For a transaction without a state. The delegate of one that was moved from refuses all calls.
+[[gnu::cold]] TransactionDelegate& delegate_of(const Transaction& transaction);
+TransactionUsage& usage_of(const Transaction& transaction);
+// As usage_of(), for an object that may outlive the transaction.
+std::shared_ptr<TransactionUsage> shared_usage_of(const Transaction& transaction);
 
 // As TransactionState::change_key(), for calls of a Transaction. `change` must outlive the commit.
 Status change_key(TransactionState& state, std::string_view user_key,

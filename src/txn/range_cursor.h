@@ -62,25 +62,26 @@ class RangeCursor : public DocumentCursor {
 template <typename Range>
 class LoopCursor final : public RangeCursor<Range> {
  public:
-  LoopCursor(Range range, std::shared_ptr<TransactionState> state, std::string_view end)
+  LoopCursor(Range range, std::shared_ptr<TransactionUsage> usage, std::string_view end)
       : RangeCursor<Range>(std::move(range)),
-        state_(std::move(state)),
+        usage_(std::move(usage)),
         loop_{&this->entry().key, std::string(end)} {
-    rpc::usage_of(state_).loops.push_back(&loop_);
+    usage_->loops.push_back(&loop_);
   }
-  ~LoopCursor() override { std::erase(rpc::usage_of(state_).loops, &loop_); }
+  ~LoopCursor() override { std::erase(usage_->loops, &loop_); }
 
  private:
-  const std::shared_ptr<TransactionState> state_;
+  const std::shared_ptr<TransactionUsage> usage_;
   OpenLoop loop_;
 };
 
 template <typename Range>
-Range watch_loop(Range range, const std::shared_ptr<TransactionState>& state, std::string_view end,
+Range watch_loop(Range range, const Transaction& transaction, std::string_view end,
                  bool may_not_end) {
-  const TransactionUsage& usage = rpc::usage_of(state);
+  const TransactionUsage& usage = rpc::usage_of(transaction);
   if (usage.sink == nullptr || !usage.may_write || !may_not_end) return range;
-  return Range(std::make_unique<LoopCursor<Range>>(std::move(range), state, end));
+  return Range(std::make_unique<LoopCursor<Range>>(std::move(range),
+                                                   rpc::shared_usage_of(transaction), end));
 }
 
 }  // namespace ashlar

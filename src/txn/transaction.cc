@@ -68,15 +68,17 @@ std::unique_ptr<Cursor> open_range(const std::shared_ptr<TransactionState>& stat
   return std::make_unique<RecordingCursor>(state, std::move(bounds));
 }
 
-void check_prefix(const std::shared_ptr<TransactionState>& state, std::string_view prefix) {
-  UsageSink* const sink = ends_with_wildcard(prefix) ? rpc::usage_of(state).sink.get() : nullptr;
+void check_prefix(const Transaction& transaction, std::string_view prefix) {
+  UsageSink* const sink =
+      ends_with_wildcard(prefix) ? rpc::usage_of(transaction).sink.get() : nullptr;
   if (sink != nullptr) sink->check_pattern(prefix);
 }
 
 template <typename Range>
-Range hand_out_loop(Range range, const std::shared_ptr<TransactionState>& state,
-                    std::string_view end, bool may_not_end) {
-  return hand_out(watch_loop(std::move(range), state, end, may_not_end), rpc::usage_of(state).sink);
+Range hand_out_loop(Range range, const Transaction& transaction, std::string_view end,
+                    bool may_not_end) {
+  return hand_out(watch_loop(std::move(range), transaction, end, may_not_end),
+                  rpc::usage_of(transaction).sink);
 }
 
 }  // namespace
@@ -87,60 +89,60 @@ Transaction::Transaction(Transaction&&) noexcept = default;
 Transaction& Transaction::operator=(Transaction&& other) noexcept {
   Transaction replaced(std::move(other));
   state_.swap(replaced.state_);
+  delegate_.swap(replaced.delegate_);
   return *this;
 }
 
 // Ranges may keep the state for longer.
 Transaction::~Transaction() {
-  if (state_ != nullptr || state_.use_count() != 0) rollback();
+  if (state_ != nullptr || delegate_ != nullptr) rollback();
 }
 
 Status Transaction::set(Text key, Text value, std::chrono::milliseconds ttl) {
-  rpc::usage_of(state_).note_write(key, true);
+  rpc::usage_of(*this).note_write(key, true);
   if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->perform(
+    return rpc::delegate_of(*this).perform(
         {.method = Method::kSet, .key = key, .value = value, .write = {.ttl = ttl}});
   }
   ASHLAR_TRY(check_key(key));
   return state_->set(StoredKey(key), value, ttl);
 }
 
-Status Transaction::get(std::string_view key, std::string* value) {
+Status Transaction::get(Text key, std::string* value) {
   if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->ask({.method = Method::kGet, .key = key}, value);
+    return rpc::delegate_of(*this).ask({.method = Method::kGet, .key = key}, value);
   }
   ASHLAR_TRY(check_key(key));
   return state_->get(StoredKey(key), value, nullptr);
 }
 
-Result<std::string> Transaction::get(std::string_view key) {
+Result<std::string> Transaction::get(Text key) {
   std::string value;
   ASHLAR_TRY(get(key, &value));
   return value;
 }
 
 Status Transaction::del(Text key) {
-  check_prefix(state_, key);
-  rpc::usage_of(state_).note_write(key);
+  check_prefix(*this, key);
+  rpc::usage_of(*this).note_write(key);
   if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->perform({.method = Method::kDelete, .key = key});
+    return rpc::delegate_of(*this).perform({.method = Method::kDelete, .key = key});
   }
   ASHLAR_TRY(check_key(key));
   return state_->del(StoredKey(key));
 }
 
-Status Transaction::get_many(const std::vector<std::string_view>& keys,
-                             std::vector<std::optional<std::string>>* values) {
+Status Transaction::get_many(const Keys& given, std::vector<std::optional<std::string>>* values) {
+  const std::vector<std::string_view>& keys = given.views();
   if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->ask({.method = Method::kGetMany, .keys = &keys}, values);
+    return rpc::delegate_of(*this).ask({.method = Method::kGetMany, .keys = &keys}, values);
   }
   for (std::string_view key : keys) ASHLAR_TRY(check_key(key));
   values->resize(keys.size());
   return state_->get_many(StoredKeys(keys).views(), put_into(values));
 }
 
-Result<std::vector<std::optional<std::string>>> Transaction::get_many(
-    const std::vector<std::string_view>& keys) {
+Result<std::vector<std::optional<std::string>>> Transaction::get_many(const Keys& keys) {
   std::vector<std::optional<std::string>> values;
   ASHLAR_TRY(get_many(keys, &values));
   return values;
@@ -148,7 +150,7 @@ Result<std::vector<std::optional<std::string>>> Transaction::get_many(
 
 Result<bool> Transaction::exists(Text key) {
   if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->ask<bool>({.method = Method::kExists, .key = key});
+    return rpc::delegate_of(*this).ask<bool>({.method = Method::kExists, .key = key});
   }
   ASHLAR_TRY(check_key(key));
   const Status status = state_->get(StoredKey(key), nullptr, nullptr);
@@ -158,14 +160,14 @@ Result<bool> Transaction::exists(Text key) {
 }
 
 Status Transaction::write(const Batch& batch, std::chrono::milliseconds ttl) {
-  if (TransactionUsage& usage = rpc::usage_of(state_); usage.sink != nullptr) {
+  if (TransactionUsage& usage = rpc::usage_of(*this); usage.sink != nullptr) {
     batch.for_each_write([&](const Batch::Write& each) {
       usage.note_write(each.key, each.operation == Batch::Operation::kSet);
-      if (each.operation == Batch::Operation::kDelete) check_prefix(state_, each.key);
+      if (each.operation == Batch::Operation::kDelete) check_prefix(*this, each.key);
     });
   }
   if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->perform(
+    return rpc::delegate_of(*this).perform(
         {.method = Method::kWrite, .batch = &batch, .write = {.ttl = ttl}});
   }
   if (!state_->is_open()) return state_->usable();
@@ -193,36 +195,36 @@ EntryRange Transaction::range(Text from, Text to, Flag reverse, uint64_t limit) 
   const rpc::Call call{
       .method = Method::kRange, .key = from, .value = to, .reverse = reverse, .limit = limit};
   return hand_out_loop(
-      state_ == nullptr ? rpc::delegate_of(state_)->open<EntryRange>(call)
+      state_ == nullptr ? rpc::delegate_of(*this).open<EntryRange>(call)
                         : EntryRange(open_range(
                               state_, {std::string(from), std::string(to), reverse, limit, true})),
-      state_, to, !reverse && limit == UINT64_MAX);
+      *this, to, !reverse && limit == UINT64_MAX);
 }
 
 EntryRange Transaction::prefix(Text prefix, Flag reverse, uint64_t limit) {
-  check_prefix(state_, prefix);
+  check_prefix(*this, prefix);
   return range(prefix, end_of_prefix(prefix), reverse, limit);
 }
 
 KeyRange Transaction::keys(Text prefix, Flag reverse, uint64_t limit) {
-  check_prefix(state_, prefix);
+  check_prefix(*this, prefix);
   const rpc::Call call{.method = Method::kKeys, .key = prefix, .reverse = reverse, .limit = limit};
   const std::string end = end_of_prefix(prefix);
   return hand_out_loop(
       state_ == nullptr
-          ? rpc::delegate_of(state_)->open<KeyRange>(call)
+          ? rpc::delegate_of(*this).open<KeyRange>(call)
           : KeyRange(open_range(state_, {std::string(prefix), end, reverse, limit, true, true})),
-      state_, end, !reverse && limit == UINT64_MAX);
+      *this, end, !reverse && limit == UINT64_MAX);
 }
 
 Result<uint64_t> Transaction::count(Text prefix) {
-  check_prefix(state_, prefix);
+  check_prefix(*this, prefix);
   return count_range(prefix, end_of_prefix(prefix));
 }
 
 Result<uint64_t> Transaction::count_range(Text from, Text to) {
   if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->ask<uint64_t>(
+    return rpc::delegate_of(*this).ask<uint64_t>(
         {.method = Method::kCountRange, .key = from, .value = to});
   }
   const auto cursor = state_->new_cursor(
@@ -231,9 +233,9 @@ Result<uint64_t> Transaction::count_range(Text from, Text to) {
 }
 
 Result<int64_t> Transaction::increment(Text key, Integer delta, std::chrono::milliseconds ttl) {
-  rpc::usage_of(state_).note_write(key);
+  rpc::usage_of(*this).note_write(key);
   if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->ask<int64_t>(
+    return rpc::delegate_of(*this).ask<int64_t>(
         {.method = Method::kIncrement, .key = key, .number = delta, .write = {.ttl = ttl}});
   }
   ASHLAR_TRY(check_key(key));
@@ -255,14 +257,14 @@ Result<int64_t> Transaction::increment(Text key, Integer delta, std::chrono::mil
 Result<bool> Transaction::compare_and_set(Text key, OptionalText expected, OptionalText desired,
                                           std::chrono::milliseconds ttl) {
   if (state_ == nullptr) {
-    TransactionUsage& usage = rpc::usage_of(state_);
+    TransactionUsage& usage = rpc::usage_of(*this);
     usage.note_write(key, desired.has_value());
     if (expected && usage.sink != nullptr && ends_with_wildcard(key)) usage.sink->note_literal(key);
-    return rpc::delegate_of(state_)->ask<bool>({.method = Method::kCompareAndSet,
-                                                .key = key,
-                                                .expected = expected,
-                                                .desired = desired,
-                                                .write = {.ttl = ttl}});
+    return rpc::delegate_of(*this).ask<bool>({.method = Method::kCompareAndSet,
+                                              .key = key,
+                                              .expected = expected,
+                                              .desired = desired,
+                                              .write = {.ttl = ttl}});
   }
   std::string value;
   const Status status = get(key, &value);
@@ -274,7 +276,7 @@ Result<bool> Transaction::compare_and_set(Text key, OptionalText expected, Optio
 
 Result<std::optional<std::chrono::milliseconds>> Transaction::ttl(Text key) {
   if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->ask<rpc::TimeLeft>({.method = Method::kTtl, .key = key});
+    return rpc::delegate_of(*this).ask<rpc::TimeLeft>({.method = Method::kTtl, .key = key});
   }
   ASHLAR_TRY_ASSIGN(const std::optional<uint64_t> deadline, expires_at_ms(key));
   if (!deadline) return std::optional<std::chrono::milliseconds>();
@@ -283,7 +285,7 @@ Result<std::optional<std::chrono::milliseconds>> Transaction::ttl(Text key) {
 
 Result<std::optional<uint64_t>> Transaction::expires_at_ms(Text key) {
   if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->ask<rpc::Deadline>({.method = Method::kExpiresAt, .key = key});
+    return rpc::delegate_of(*this).ask<rpc::Deadline>({.method = Method::kExpiresAt, .key = key});
   }
   uint64_t expiry = 0;
   ASHLAR_TRY(check_key(key));
@@ -293,9 +295,9 @@ Result<std::optional<uint64_t>> Transaction::expires_at_ms(Text key) {
 }
 
 Status Transaction::persist(Text key) {
-  rpc::usage_of(state_).note_write(key);
+  rpc::usage_of(*this).note_write(key);
   if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->perform({.method = Method::kPersist, .key = key});
+    return rpc::delegate_of(*this).perform({.method = Method::kPersist, .key = key});
   }
   ASHLAR_TRY(check_key(key));
   const StoredKey stored(key);
@@ -306,9 +308,9 @@ Status Transaction::persist(Text key) {
 }
 
 Status Transaction::expire(Text key, std::chrono::system_clock::time_point at) {
-  rpc::usage_of(state_).note_write(key);
+  rpc::usage_of(*this).note_write(key);
   if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->perform(
+    return rpc::delegate_of(*this).perform(
         {.method = Method::kExpire, .key = key, .number = rpc::milliseconds_of(at)});
   }
   ASHLAR_TRY(check_key(key));
@@ -325,27 +327,26 @@ Status Transaction::expire(Text key, std::chrono::system_clock::time_point at) {
 
 Status Transaction::savepoint(std::string_view name) {
   if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->perform({.method = Method::kSavepoint, .key = name});
+    return rpc::delegate_of(*this).perform({.method = Method::kSavepoint, .key = name});
   }
   return state_->savepoint(name);
 }
 Status Transaction::rollback_to(std::string_view name) {
   if (state_ == nullptr) {
-    return rpc::delegate_of(state_)->perform({.method = Method::kRollbackTo, .key = name});
+    return rpc::delegate_of(*this).perform({.method = Method::kRollbackTo, .key = name});
   }
   return state_->rollback_to(name);
 }
 Status Transaction::confirm_writes() {
   if (state_ != nullptr) return {};
-  return rpc::delegate_of(state_)->perform({.method = Method::kConfirm});
+  return rpc::delegate_of(*this).perform({.method = Method::kConfirm});
 }
 Status Transaction::commit() {
   Status done = state_ != nullptr ? state_->commit()
-                                  : rpc::delegate_of(state_)->perform({.method = Method::kCommit});
-  if (!is_open()) rpc::usage_of(state_).release_database();
+                                  : rpc::delegate_of(*this).perform({.method = Method::kCommit});
+  if (!is_open()) rpc::usage_of(*this).release_database();
   // A gateway has no filtered ranges [TXN-8], so repeating may never help.
-  if (done.is(StatusCode::kConflict) && state_ == nullptr &&
-      rpc::usage_of(state_).has_bulk_change) {
+  if (done.is(StatusCode::kConflict) && state_ == nullptr && rpc::usage_of(*this).has_bulk_change) {
     return {done.code(), done.subcode(),
             std::string(done.message()) +
                 ". If its update_where or delete_where keeps conflicting, add an index, or use "
@@ -357,13 +358,13 @@ void Transaction::rollback() {
   if (state_ != nullptr) {
     state_->rollback();
   } else {
-    (void)rpc::delegate_of(state_)->perform({.method = Method::kRollback});
+    (void)rpc::delegate_of(*this).perform({.method = Method::kRollback});
   }
-  rpc::usage_of(state_).release_database();
+  rpc::usage_of(*this).release_database();
 }
 bool Transaction::is_open() const {
   if (state_ != nullptr) return state_->is_open();
-  return rpc::delegate_of(state_)->is_open();
+  return rpc::delegate_of(*this).is_open();
 }
 
 }  // namespace ashlar

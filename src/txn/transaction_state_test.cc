@@ -124,9 +124,9 @@ TEST_F(TransactionStateTest, ABatchDoesNotHaveWhatFoundNoRoomInIt) {
   Batch batch;
   batch.set("a", "1");
 #ifdef _LIBCPP_VERSION  // it has another maximum length
-  EXPECT_THROW(batch.set("b", {"x", SIZE_MAX / 2}), std::exception);
+  EXPECT_THROW(batch.set("b", std::string_view("x", SIZE_MAX / 2)), std::exception);
 #else
-  EXPECT_THROW(batch.set("b", {"x", SIZE_MAX / 2}), std::length_error);
+  EXPECT_THROW(batch.set("b", std::string_view("x", SIZE_MAX / 2)), std::length_error);
 #endif
   batch.set("c", "3");
   EXPECT_EQ(batch.size(), 2u);

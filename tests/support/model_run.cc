@@ -309,8 +309,7 @@ void ModelRun::get_many() {
   for (std::string& k : wanted) k = key();
   const View view = random_view();
   std::vector<std::optional<std::string>> found(random_.below(50), "what was there before");
-  const Status status =
-      database_->get_many({wanted.begin(), wanted.end()}, &found, {view.snapshot});
+  const Status status = database_->get_many(wanted, &found, {view.snapshot});
   const TimeSpan read = since(view.since_ms);
   if (!expect_ok(status, "get_many")) return;
   if (found.size() != wanted.size()) return fail("get_many gives another number of values");

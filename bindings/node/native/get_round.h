@@ -30,8 +30,7 @@ class GetRound {
   // If the round has failed, each get runs alone and has its own outcome.
   std::optional<std::string> take(const Database& database, std::size_t number) {
     if (const std::lock_guard lock(mutex_); !std::exchange(has_begun_, true) && keys_.size() > 1) {
-      if (auto values = get_each(database, {keys_.begin(), keys_.end()}); values.ok())
-        values_ = *std::move(values);
+      if (auto values = get_each(database, keys_); values.ok()) values_ = *std::move(values);
     }
     if (!values_.empty()) return std::move(values_[number]);
     std::string value;

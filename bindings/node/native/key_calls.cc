@@ -105,8 +105,7 @@ std::vector<bool> which_exist(const Source& source, const std::vector<std::strin
   answers.reserve(keys.size());
   // Without a snapshot, only a single call reads all keys at one point in time.
   if (keys.size() > 1 && !source.snapshot && !source.transaction) {
-    auto values =
-        source.database().get_many(std::vector<std::string_view>(keys.begin(), keys.end()));
+    auto values = source.database().get_many(keys);
     if (values.status().is(StatusCode::kWrongType) || values.status().is(StatusCode::kTooLarge)) {
       if (const Source fixed = source.for_reader(); fixed.snapshot) return which_exist(fixed, keys);
     } else {

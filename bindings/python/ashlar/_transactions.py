@@ -90,10 +90,6 @@ class BoundTransaction(Transaction):
         self._old_at = math.inf if has_timeout else time.monotonic() + OLD_TRANSACTION_SECONDS
         self._has_warned_of_outsider = False
 
-    def __bool__(self) -> bool:
-        """False, for programs that were written when begin_transaction() returned None."""
-        return False
-
     def __enter__(self) -> BoundTransaction:
         self._old_at = math.inf  # the block will end it, so it cannot be abandoned
         return self

@@ -89,7 +89,11 @@ def test_forgotten_transactions_roll_back(db):
 
 
 def test_savepoints(db):
-    for begin in db.transaction, lambda: db.begin_transaction() or db:
+    def begin_on_thread():
+        db.begin_transaction()
+        return db
+
+    for begin in db.transaction, begin_on_thread:
         tx = begin()
         tx.increment("a")
         tx.savepoint("first")
