@@ -86,7 +86,7 @@ def diagnose(request):
     def compiled(source, *flags):
         limit = ["-ferror-limit=0"] * request.param.startswith("clang")
         return subprocess.run(
-            [request.param, "-std=c++20", "-fsyntax-only", "-Wall", "-Wextra", "-Wconversion",
+            [request.param, "-std=c++23", "-fsyntax-only", "-Wall", "-Wextra", "-Wconversion",
              "-Wpedantic", *limit, f"-I{INCLUDE}", *flags, "-xc++", "-"],
             input=source, capture_output=True, text=True, timeout=300).stderr
     return compiled
@@ -121,7 +121,7 @@ def test_what_is_not_text_is_refused(diagnose):
 
 
 @pytest.mark.parametrize("header, body, flags, advice", [
-    *((name, "", ["-std=c++17"], "needs C++20") for name in ("ashlar", "database")),
+    *((name, "", ["-std=c++20"], "needs C++23") for name in ("ashlar", "database")),
     ("ashlar", "", ["-fno-exceptions"], "needs exceptions"),
     ("database", "ashlar::Status s = db.transact([](auto& tx) { (void)tx.del(\"k\"); });", [],
      "must return a Status"),

@@ -1,9 +1,9 @@
 // What the public headers require of the compiler, and the switch for their warnings.
 #pragma once
 
-// After #error the compiler would go on to report every use of C++20. A missing file stops it.
-#if __cplusplus < 202002L
-#include "Ashlar needs C++20: compile with -std=c++20"
+// After #error the compiler would go on to report every use of C++23. A missing file stops it.
+#if __cplusplus < 202302L
+#include "Ashlar needs C++23: compile with -std=c++23"
 #endif
 
 // Marks a call that compiles, but rarely means what it says. Define ASHLAR_NO_USAGE_WARNINGS to

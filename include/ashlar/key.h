@@ -55,7 +55,7 @@ KeyPart to_part(const T& part) {
   } else if constexpr (std::is_class_v<T> && requires { Time{part}.time_point(); }) {
     return Time{part};
   } else {
-    static_assert(sizeof(T) == 0, "a part of a key is a text, an integer or a time");
+    static_assert(false, "a part of a key is a text, an integer or a time");
     return {};
   }
 }
