@@ -1,6 +1,7 @@
 // abstract-level's encodings, with a warning where a key or value changes on its way.
 "use strict";
 
+const { isUtf8 } = require("node:buffer");
 const { types } = require("node:util");
 const { AbstractLevel } = require("abstract-level");
 const { tagOf } = require("./arguments");
@@ -45,9 +46,9 @@ function stringifyJson(value) {
   return isDoubtful ? JSON.stringify(value, checkMember) : text;
 }
 
-// Decoding replaces what is not UTF-8. buffer.isUtf8() needs Node 18.14.
+// Decoding replaces what is not UTF-8. Searching the text spares most values the native call.
 const hasLostBytes = (view, text) => text.includes("\ufffd") &&
-  !Buffer.from(text).equals(Buffer.from(view.buffer, view.byteOffset, view.byteLength));
+  !isUtf8(new Uint8Array(view.buffer, view.byteOffset, view.byteLength));
 
 // Returns the `encode` of an encoding, with a warning for an object that has no faithful text.
 const checkingText = ({ encode, format }) => (data) => {

@@ -43,10 +43,8 @@ const EntryIterator = iteratorClass(AbstractIterator, (cursor) => cursor.takeEnt
 const KeyIterator = iteratorClass(AbstractKeyIterator, (cursor) => cursor.takeKey());
 const ValueIterator = iteratorClass(AbstractValueIterator, (cursor) => cursor.takeValue());
 
-const IteratorPrototype = Object.getPrototypeOf(Object.getPrototypeOf([].values()));
-
 // A class, because a generator takes twice as long for each entry.
-class SyncIterator {
+class SyncIterator extends /** @type {any} */ (Iterator) {
   #db;
   /** @type {InstanceType<typeof Cursor> | undefined} */
   #cursor;
@@ -56,6 +54,7 @@ class SyncIterator {
   #ended = false;
 
   constructor(db, source, options) {
+    super();
     const keyEncoding = db.keyEncoding(options.keyEncoding);
     const valueEncoding = db.valueEncoding(options.valueEncoding);
     const encoded = { ...options, keyEncoding: keyEncoding.format };
@@ -110,6 +109,5 @@ class SyncIterator {
     }
   }
 }
-Object.setPrototypeOf(SyncIterator.prototype, IteratorPrototype);
 
 module.exports = { EntryIterator, KeyIterator, SyncIterator, ValueIterator };

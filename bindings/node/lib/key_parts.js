@@ -7,11 +7,9 @@ const { invalid, text } = require("./arguments");
 const native = require("./native");
 const { checkCount } = require("./signatures");
 
-const LONE_SURROGATE = /\p{Surrogate}/u;
-
 /** @param {unknown} part */
 function tagged(part) {
-  if (typeof part === "string" && !LONE_SURROGATE.test(part)) return `s${part}`;
+  if (typeof part === "string" && part.isWellFormed()) return `s${part}`;
   if (typeof part === "bigint" || Number.isSafeInteger(part)) return `i${part}`;
   if (types.isDate(part) && part.getUTCFullYear() >= 1 && part.getUTCFullYear() <= 9999) {
     return `t${part.getTime()}`;

@@ -57,7 +57,7 @@ function toJson(given, isFilter, depth, isOrdered = false) {
   if (value === null || ["string", "boolean"].includes(typeof value) || Number.isFinite(value)) {
     return JSON.stringify(value);
   }
-  if (Reflect.get(JSON, "isRawJSON")?.(value)) return value.rawJSON; // since Node 21
+  if (Reflect.get(JSON, "isRawJSON")(value)) return value.rawJSON;
   const nested = (item, name) =>
     toJson(item, isFilter, depth + 1, isOrdered || ORDERING_OPERATORS.includes(name));
   if (Array.isArray(value)) return `[${Array.from(value, nested).join(",")}]`;

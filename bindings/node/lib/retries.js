@@ -35,15 +35,14 @@ class Retries {
   }
 
   async #takeTurn() {
-    let resolve;
-    const ended = new Promise((settle) => (resolve = settle));
+    const { promise: ended, resolve } = Promise.withResolvers();
     const previous = this.#last;
     this.#last = ended;
     await previous;
     const end = () => {
       clearTimeout(timer);
       if (this.#current === turn) this.#current = undefined;
-      resolve();
+      resolve(undefined);
     };
     const turn = { ended, end };
     const timer = setTimeout(end, MAXIMUM_TURN_MS);

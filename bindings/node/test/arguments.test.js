@@ -2,12 +2,11 @@
 "use strict";
 
 const assert = require("node:assert/strict");
-const { execFileSync } = require("node:child_process");
 const { test } = require("node:test");
 const { setImmediate: nextTurn } = require("node:timers/promises");
 const vm = require("node:vm");
 const ashlar = require("../lib");
-const { newFolder, scriptOf, withDatabase } = require("./support");
+const { newFolder, withDatabase } = require("./support");
 
 const messages = [];
 process.removeAllListeners("warning").on("warning", ({ message }) => messages.push(message));
@@ -151,16 +150,6 @@ inDatabase("a key may end with a wildcard", async (db) => {
     await assertWarns(/without wildcards/, level, "del", "user:*");
     await assertWarns(/those keys is 'user:'/, level, "keys", "user:*");
   }
-});
-
-test("a Buffer needs no isUtf8(), which Node 18.12 lacks", () => {
-  async function main(library, folder) {
-    const db = await library.open(folder);
-    await db.put("k", Buffer.from("text"));
-    process.stdout.write(await db.get("k"));
-  }
-  const script = `delete require("node:buffer").isUtf8; ${scriptOf(main, newFolder())}`;
-  assert.equal(execFileSync(process.execPath, ["-e", script], { encoding: "utf8" }), "text");
 });
 
 test("a typed array that keeps its bytes does not warn", withDatabase(async (db) => {

@@ -142,9 +142,8 @@ watched("updates of one key share a sync, and wait for it", async (db, _, { open
 test("a hot key conflicts only if it is read, or updated by hand", withDatabase(async (db) => {
   const attemptsOf = async (body) => {
     let attempts = 0;
-    let hasUpdated;
-    const intruded = new Promise((resolve) => { hasUpdated = resolve; })
-      .then(() => db.update("hot", LIKE));
+    const { promise: updated, resolve: hasUpdated } = Promise.withResolvers();
+    const intruded = updated.then(() => db.update("hot", LIKE));
     await db.transaction(async (tx) => {
       attempts++;
       await body(tx);

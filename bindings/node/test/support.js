@@ -24,7 +24,7 @@ const servers = new Set();
 
 // Has no effect where /dev/shm is small, as in many containers.
 function keepFoldersInMemory() {
-  const space = fs.existsSync("/dev/shm") ? fs.statfsSync?.("/dev/shm") : undefined;
+  const space = fs.existsSync("/dev/shm") ? fs.statfsSync("/dev/shm") : undefined;
   if (space && space.bavail * space.bsize > 2 ** 30) parent = "/dev/shm";
 }
 

@@ -18,7 +18,7 @@ test("tsc accepts lib/", () => {
   fs.symlinkSync(path.resolve(TSC, "../../.."), path.join(copy, "node_modules"));
   const result = spawnSync(process.execPath, [TSC, "--noEmit", "--allowJs", "--checkJs", "--strict",
     "--noImplicitAny", "false", "--useUnknownInCatchVariables", "false", "--skipLibCheck",
-    "--module", "node16", "--lib", "es2022", "--types", "node", ...files],
+    "--module", "nodenext", "--lib", "esnext", "--types", "node", ...files],
   { cwd: copy, encoding: "utf8" });
   assert.equal(result.status, 0, result.stdout + result.stderr);
 });

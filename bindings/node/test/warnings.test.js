@@ -36,7 +36,7 @@ test("ordering by a number that is stored as text warns once", () =>
     await db.countWhere("", { at: { $gt: new Date() }, n: { $lt: 5n }, code: { $gt: "20" } });
     for (let i = 0; i < 2; i++) await db.countWhere("", { price: { $gt: new Decimal() } });
     await db.put("a", '{"price":100.00}');
-    assert.equal(await db.countWhere("", { price: { $gt: JSON.rawJSON?.("20.0") ?? 20 } }), 1);
+    assert.equal(await db.countWhere("", { price: { $gt: JSON.rawJSON("20.0") } }), 1);
   })));
 
 test("committing an unused begin() after a write warns", () =>
@@ -48,8 +48,8 @@ test("committing an unused begin() after a write warns", () =>
 
 test("correct use does not warn", () => assertWarnings([], withDatabase(async (db) => {
   await db.transaction((tx) => db.put("audit", "1").then(() => tx.get("k")));
-  let start;
-  const concurrentWrite = new Promise((resolve) => (start = resolve)).then(() => db.put("k", "1"));
+  const { promise: started, resolve: start } = Promise.withResolvers();
+  const concurrentWrite = started.then(() => db.put("k", "1"));
   await db.transaction(async () => {
     start();
     await concurrentWrite;
