@@ -234,11 +234,6 @@ def test_the_log_level_drops_events(start_server):
     assert server.log.read_text() == ""
 
 
-def test_an_unknown_release_to_be_compatible_with_is_refused(check):
-    assert check(ASHLAR_COMPAT="0.2").returncode == 0
-    assert "ASHLAR_COMPAT: argument must be one of 0.2, 0.3" in check(ASHLAR_COMPAT="2").stderr
-
-
 @pytest.mark.parametrize("words, counterpart", [
     ("--appendonly yes", "--durability"), ("--maxmemory=1gb", "--memory"),
     ("--maxmemory-policy allkeys-lru", "evicts no keys"), ("--save 60 1", "--backup-dir"),

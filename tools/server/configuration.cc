@@ -124,10 +124,6 @@ std::vector<SettingSpec> cluster_specs() {
          to.settings.cluster.zone = text;
          return cluster::check_zone_name(text);
        }},
-      {"compat", "RELEASE", "0.2: SCAN covers all shards, and pipelines run in order (0.3)",
-       [](Text text, Configuration& to) {
-         return choose(text, {{"0.2", true}, {"0.3", false}}, &to.settings.cluster.acts_as_0_2);
-       }},
       {"shards", "COUNT", "of a new cluster (8; with existing data, as many as that has)",
        [](Text text, Configuration& to) -> Status {
          ASHLAR_TRY_ASSIGN(to.settings.cluster.shards,

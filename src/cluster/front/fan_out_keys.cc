@@ -143,8 +143,7 @@ Status scan(const ClusterView& view, redis::ScanCursors& cursors, Call& call) {
   const FanOut fan_out(&view, &call);
   ScanState state = ScanState::decode(cursors.position_of(asked.cursor));
   // The admin port hides the nodes from its clients.
-  if (asks_for_all || view.context.server.settings.cluster.acts_as_0_2 ||
-      redis::client_of(call).record->local_address == redis::kAdminPortAddress)
+  if (asks_for_all || redis::client_of(call).record->local_address == redis::kAdminPortAddress)
     state.cover({SlotRange::all()});
   ASHLAR_TRY(refill(fan_out, &state));
   std::vector<std::string> names;

@@ -228,8 +228,7 @@ bool Connection::try_split() {
       client.destination == Place::kLoopWriter || client.destination == Place::kWriter ||
       client.destination == Place::kFetching || client.destination == Place::kConfirming;
   if (router == nullptr || !awaits_round || client.next_request < planned_requests_ ||
-      client.next_request + 1 == client.requests.size() ||
-      context_.server.settings.cluster.acts_as_0_2) {
+      client.next_request + 1 == client.requests.size()) {
     return false;
   }
   const std::vector<uint32_t> shards =

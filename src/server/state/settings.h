@@ -39,8 +39,6 @@ struct ClusterSettings {
   uint16_t gateway_port = 0;              // 0: none
   uint16_t announced_gateway_port = 0;    // to clients in Sentinel mode; 0: `gateway_port`
   std::string gateway_name = "mymaster";  // in SENTINEL MASTERS
-  // As in release 0.2, SCAN covers all shards, and a pipeline runs in order across shards.
-  bool acts_as_0_2 = false;
 };
 
 struct AdminSettings {
