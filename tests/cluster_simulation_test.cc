@@ -203,6 +203,7 @@ void ask_former_leader(cluster::Verb verb, cluster_sim::Cluster& nodes) {
   former.after(0, [&] {
     cluster::Participant& participant = former.host().find(1)->participant;
     cluster::Request question{.verb = verb, .slots = cluster::SlotRange::all(), .branch = 1};
+    if (cluster::waits_for_locks(verb)) question.details.emplace();
     question.snapshot = participant.mark(question).token;
     participant.receive(question, [&](const cluster::Response& response) {
       if (response.outcome == cluster::Outcome::kOk) world.fail("a former leader has answered");
@@ -228,7 +229,8 @@ TEST(TransactionSimulation, ANewLeaderLocksOnlyThePrefixOfATransactionInDoubt) {
     ASSERT_EQ(outsider.host().find(1), nullptr);
     cluster::Request request{.verb = cluster::Verb::kLock,
                              .slots = leader.host().find(1)->slots(),
-                             .locks = {cluster::LockMode::kExclusive}};
+                             .locks = {cluster::LockMode::kExclusive},
+                             .details = cluster::LockDetails()};
     request.locks.add_prefix("first:");
     request.locks.add_prefix("second:");
     request.locks.add_key("f");
@@ -260,29 +262,27 @@ TEST(TransactionSimulation, ANewLeaderLocksOnlyThePrefixOfATransactionInDoubt) {
   EXPECT_EQ(cluster_sim::run_script(1, 4, script, false, 4).failure, "");
 }
 
-// [CUT-3] Its lock comes without details.
-TEST(TransactionSimulation, ACutWaitsForTheTransactionOfAnOlderRelease) {
+// [CUT-3]
+TEST(TransactionSimulation, ALockWithoutDetailsIsRefusedAndCanBeRepeatedWithThem) {
   const auto script = [](cluster_sim::Cluster& nodes) {
     nodes.world.run_for(2 * kSecond);
     cluster_sim::Process& leader = *nodes.leaders(1).at(0);
-    leader.after(0, [&] {
-      leader.led_replica(1)->participant.receive(
-          {.slots = cluster::SlotRange::all(),
-           .locks = {cluster::LockMode::kExclusive, false, {1}}},
-          [](const cluster::Response&) {});
-    });
-    bool has_cut = false;
-    leader.after(kSecond / 10, [&] {
-      leader.tasks().start([&] {
-        has_cut = leader.cuts().take_for_reading(cluster::Patience(&leader.coordinator())).ok();
+    cluster::Request request{.slots = cluster::SlotRange::all(),
+                             .locks = {cluster::LockMode::kExclusive, false, {1}}};
+    const auto send = [&] {
+      cluster::Outcome outcome = cluster::Outcome::kUnknown;
+      leader.after(0, [&] {
+        leader.led_replica(1)->participant.receive(
+            request, [&](const cluster::Response& response) { outcome = response.outcome; });
       });
-    });
-    if (nodes.world.run_until(kSecond, [&] { return has_cut; }))
-      return nodes.world.fail("the cut is early");
-    if (!nodes.world.run_until(5 * kSecond, [&] { return has_cut; }))
-      nodes.world.fail("there is no cut");
+      nodes.world.run_for(kSecond / 4);
+      return outcome;
+    };
+    if (send() != cluster::Outcome::kLost) return nodes.world.fail("the lock is granted");
+    request.details.emplace();
+    if (send() != cluster::Outcome::kOk) nodes.world.fail("the repetition is refused");
   };
-  expect_only_bug_to_fail("older-release-ignored", script, 1, "is early");
+  expect_only_bug_to_fail("lock-without-details", script, 1, "is granted");
 }
 
 // [PIN-1]
@@ -310,12 +310,15 @@ TEST(TransactionSimulation, ASnapshotIsReadAfterASplitButValidatesNothing) {
           replica->participant.read({.verb = Verb::kGet, .snapshot = token, .keys = {"a", "b"}});
       if (old.rows.size() != 2 || old.rows[0].exists || old.rows[1].exists)
         world.fail("the snapshot is gone");
-      replica->participant.receive(
-          {.verb = Verb::kPeek, .slots = replica->slots(), .snapshot = token},
-          [&](const cluster::Response& response) {
-            if (response.outcome != cluster::Outcome::kOk) world.fail("the check is refused");
-            if (!response.has_changed) world.fail("it has validated");
-          });
+      replica->participant.receive({.verb = Verb::kPeek,
+                                    .slots = replica->slots(),
+                                    .snapshot = token,
+                                    .details = cluster::LockDetails()},
+                                   [&](const cluster::Response& response) {
+                                     if (response.outcome != cluster::Outcome::kOk)
+                                       world.fail("the check is refused");
+                                     if (!response.has_changed) world.fail("it has validated");
+                                   });
     });
     world.run_for(kSecond);
   };

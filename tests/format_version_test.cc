@@ -177,7 +177,6 @@ class GatedServer {
 
   uint16_t port() const { return server_->state().settings.port.value_or(0); }
   uint64_t version() const { return server_->state().controls.format_version(); }
-  Engine& engine() const { return server_->state().shard->engine(); }
   ServerClient* operator->() { return &client_; }
 
  private:
@@ -204,26 +203,26 @@ TEST(FormatGate, ADatabaseWithoutReplicasIsRaisedByTheFirstCommitThatNeedsIt) {
   EXPECT_EQ(server.version(), kNewestFormat);
 }
 
-TEST(FormatGate, ADatabaseWithAnOlderReplicaWaitsForTheOperator) {
+TEST(FormatGate, AReplicatedDatabaseIsRaisedOnlyToAVersionThatEveryReplicaHas) {
   GatedServer primary;
-  primary.engine().note_older_replica();
   GatedServer replica;
   ASSERT_EQ(replica->call({"REPLICAOF", "127.0.0.1", std::to_string(primary.port())}).text, "OK");
   ASSERT_EQ(primary->pipeline({{"SET", "k", "old"}, {"WAIT", "1", "0"}}).text, "1");
-  const ServerClient::Words command{"NEWSET", "k", "new"};
+  const ServerClient::Words command{"NEXTSET", "k", "next"};
   for (const ServerReply& refusal :
        {primary->call(command), primary->pipeline({{"MULTI"}, command, {"EXEC"}}).elements.at(0),
-        primary->call({"EVAL", "return redis.call('NEWSET', 'k', 'new')", "0"}),
+        primary->call({"EVAL", "return redis.call('NEXTSET', 'k', 'next')", "0"}),
         primary->pipeline({{"ASH.BEGIN"}, command})}) {
-    EXPECT_TRUE(refusal.text.starts_with("ERR 'newset' needs format version")) << refusal.text;
+    EXPECT_TRUE(refusal.text.starts_with("ERR 'nextset' needs format version")) << refusal.text;
   }
   EXPECT_EQ(primary->pipeline({{"ASH.COMMIT"}, {"GET", "k"}}).text, "old");
   EXPECT_EQ(primary.version(), kBaselineFormat);
 
-  ASSERT_EQ(primary->pipeline({{"ASH.UPGRADE", "RAISE"}, command, {"WAIT", "1", "0"}}).text, "1");
+  const ServerClient::Words supported{"NEWSET", "k", "new"};
+  ASSERT_EQ(primary->pipeline({supported, {"WAIT", "1", "0"}}).text, "1");
   EXPECT_EQ(replica->call({"GET", "k"}).text, "new");
   EXPECT_EQ(replica.version(), kNewestFormat);
-  EXPECT_EQ(replica->pipeline({{"REPLICAOF", "NO", "ONE"}, {"FLUSHALL"}, command}).text, "OK");
+  EXPECT_EQ(replica->pipeline({{"REPLICAOF", "NO", "ONE"}, {"FLUSHALL"}, supported}).text, "OK");
 }
 
 TEST(FormatGate, AClusterRunsOnlyTheCommandsOfItsVersion) {

@@ -17,6 +17,9 @@ namespace ashlar {
 
 // The version of a database without a format record. Every release with a server reads it.
 inline constexpr uint64_t kBaselineFormat = 4;
+// Every release that this one works with supports this version, so no raise to it needs an
+// operator.
+inline constexpr uint64_t kCommonFormat = 5;
 inline constexpr uint64_t kNewestFormat = 5;
 inline constexpr uint64_t kNewestFormatOfReads = 5;
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "base/release.h"
 #include "cluster/control/balancer.h"
 #include "cluster/control/node_finder.h"
 #include "cluster/control/set_up.h"
@@ -155,7 +156,7 @@ void ClusterNode::attach(const redis::ServerParts& parts) {
       Dialer::Hooks{[this](Hello* hello) { complete_hello(hello); }, [this] { note_removal(); }});
   loop_ = std::make_unique<RaftLoop>(*context_, bridge_, dialer_.get());
   client_ = std::make_unique<ShardClient>(std::bind_front(&CallService::hub_for, &calls_),
-                                          dialer_.get(), directory_.get(), &server.threads.timers);
+                                          directory_.get());
   view_ = std::make_unique<ClusterView>(*context_, *client_, loop_->publications());
   calls_.open(view_.get(), dialer_.get());
   router_ = std::make_unique<GatewayRouter>(view_.get(), &calls_);
@@ -286,6 +287,7 @@ Status ClusterNode::run_as(Identity identity) {
 void ClusterNode::complete_hello(Hello* hello) const {
   hello->set_versions(replication::Versions::own(context_->required_format()));
   hello->profile = profile_of(context_->server.settings.cluster);
+  hello->release = release_name();
   if (const auto meta = view_->find(kMetaGroup)) hello->meta_index = meta->state().applied_index;
 }
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/release.h"
 #include "cluster/front/index_records.h"
 #include "replication/protocol.h"
 
@@ -17,19 +18,26 @@ Result<bool> records_collated_index(const Replica* meta, uint64_t known_index) {
   return has_collated_index(meta->shard->database());
 }
 
+Status check_release(const Hello& hello) {
+  const std::string caller =
+      hello.from == 0 ? "the calling node" : "node " + std::to_string(hello.from);
+  return check_peer_release(caller, hello.release);
+}
+
 }  // namespace
 
 Status PeerService::serve(Peer& peer, const Hello& hello, const net::Accepted& from) {
   using replication::Type;
+  // Even a member that is refused shows that this node must not found another cluster.
+  if (view_.self() == 0 && hello.cluster != 0) formation_.note_member(hello.address);
+  ASHLAR_TRY(check_release(hello));
+  if (hello.purpose == Purpose::kRetired) return Status::busy("the nodes have not met yet");
   if (hello.purpose == Purpose::kGreet || hello.purpose == Purpose::kJoin) {
     ASHLAR_TRY(check_versions(hello, hello.meta_index));
   }
   if (hello.purpose == Purpose::kGreet)
     return peer.out.send(Type::kAnswer, {formation_.greeting()});
-  if (view_.self() == 0) {
-    if (hello.cluster != 0) formation_.note_member(hello.address);
-    return Status::busy("that node is not part of a cluster yet");
-  }
+  if (view_.self() == 0) return Status::busy("that node is not part of a cluster yet");
   const NodeContext& context = view_.context;
   if (hello.purpose == Purpose::kJoin) {
     const std::string host = net::Address::parse(from.address).value_or(net::Address()).host;
@@ -40,12 +48,11 @@ Status PeerService::serve(Peer& peer, const Hello& hello, const net::Accepted& f
   ASHLAR_TRY(admit_member(hello));
   if (hello.purpose == Purpose::kSnapshot) return take_snapshot(peer, hello);
   ASHLAR_TRY(peer.out.send(Type::kAnswer));
-  if (hello.purpose == Purpose::kClient || hello.purpose == Purpose::kCalls) {
+  if (hello.purpose == Purpose::kCalls) {
     net::Accepted connection = from;
     ASHLAR_TRY_ASSIGN(connection.descriptor, peer.stream->duplicate());
     connection.session = peer.stream->session();
-    hello.purpose == Purpose::kCalls ? calls_.adopt(std::move(connection))
-                                     : context.parts.adopt_peer(std::move(connection));
+    calls_.adopt(std::move(connection));
     return {};
   }
   loop_.adopt(hello.from, peer.shared_from_this(),
@@ -109,8 +116,7 @@ Status PeerService::take_snapshot(Peer& peer, const Hello& hello) const {
   const std::shared_ptr<Replica> replica = view_.find(envelope.group);
   if (replica == nullptr || replica->id != envelope.to)
     return Status::busy("the replica is not here yet");
-  return receive_snapshot(view_.context, *view_.host.load(), *replica, envelope, peer,
-                          hello.newest_format > kBaselineFormat);
+  return receive_snapshot(view_.context, *view_.host.load(), *replica, envelope, peer);
 }
 
 }  // namespace ashlar::cluster

@@ -43,13 +43,6 @@ TEST_F(Receipts, TellACommittedWriteFromOneThatNeverRan) {
   EXPECT_EQ(*db_->count(), 1U);
 }
 
-TEST_F(Receipts, AreNotWrittenWhereAnOlderReplicaMayFollow) {
-  DatabaseInternals::engine(*db_).note_older_replica();
-  ASSERT_TRUE(db_->changes().ok());
-  EXPECT_TRUE(increment_and_lose_reply(true).status().is(StatusCode::kUncertain));
-  EXPECT_EQ(*db_->get("n"), "1");
-}
-
 TEST_F(Receipts, AreWrittenAfterAFeedInAFolderWithoutAServer) {
   ASSERT_TRUE(db_->changes().ok());
   ReceiptStore store(*db_, FolderRole::kNone);

@@ -10,7 +10,6 @@
 #include "env/file_copy.h"
 #include "env/new_folder.h"
 #include "read/entry_estimate.h"
-#include "version/database_id.h"
 
 namespace ashlar {
 namespace {
@@ -119,8 +118,8 @@ Status Engine::require_format(uint64_t version) {
 }
 
 bool Engine::may_raise_format(uint64_t version) const {
-  if (relay() != nullptr || has_older_replica_) return false;
-  return !has_history() || version <= creator_format(versions_.database_id());
+  if (relay() != nullptr) return false;
+  return !has_history() || version <= std::max(kCommonFormat, creator_format());
 }
 
 Status Engine::write_format(uint64_t version) {
@@ -131,7 +130,7 @@ Status Engine::write_format(uint64_t version) {
   Status written = versions_.apply(std::move(edit), {}, memory_.publisher());
   if (written.is(StatusCode::kNoSpace)) health_.note_write_failure(written);
   ASHLAR_TRY(written);
-  const bool is_upgrade = version > creator_format(versions_.database_id());
+  const bool is_upgrade = version > creator_format();
   context_.log(is_upgrade ? LogLevel::kWarning : LogLevel::kInfo,
                context_.path + ": the format version was raised to " + std::to_string(version) +
                    "; releases without that version no longer open the database");

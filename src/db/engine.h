@@ -54,6 +54,7 @@
 #include "read/snapshots.h"
 #include "read/user_cursor.h"
 #include "read/view_publisher.h"
+#include "version/database_id.h"
 #include "version/version_set.h"
 
 namespace ashlar {
@@ -146,11 +147,11 @@ class Engine {
   uint64_t format_version() const { return versions_.format_version(); }
   // Durably raises format_version() to `version` if it is lower. kUnsupported above kNewestFormat.
   Status require_format(uint64_t version);
-  // Whether a write may raise the version without the operator: no older release is likely to have
-  // a copy of the database.
+  // The newest version of the release that created the database; see version/database_id.h.
+  uint64_t creator_format() const { return ashlar::creator_format(versions_.database_id()); }
+  // Whether a write may raise the version without the operator: the database is no replica or
+  // shard, and whatever has a copy of it is likely to support the version.
   bool may_raise_format(uint64_t version) const;
-  // A replica of an older release has connected. It counts until the database is closed.
-  void note_older_replica() { has_older_replica_ = true; }
   // Makes sure that the manifest durably names the format that a set needs. To be called, without
   // the commit lock, before committing a set that may be a head or have a system key.
   Status require_format_for(std::string_view key, std::string_view value, uint64_t expiry) {
@@ -334,7 +335,6 @@ class Engine {
   std::atomic<bool> runs_background_work_{false};
   Mutex history_mutex_;  // one change of the history at a time; taken before the manifest's lock
   std::atomic<CommitRelay*> relay_{nullptr};
-  std::atomic<bool> has_older_replica_{false};
 };
 
 }  // namespace ashlar

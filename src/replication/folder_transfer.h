@@ -31,7 +31,7 @@ using Pace = std::function<Result<std::size_t>()>;
 // before that.
 class Checkpoint {
  public:
-  // Sends kKeepAlive meanwhile. The receiver of a backlog must support format version 5.
+  // Sends kKeepAlive meanwhile.
   static Result<Checkpoint> make(Engine& engine, ChannelWriter* channel,
                                  CheckpointLog log = CheckpointLog::kUnflushed);
   // Once.

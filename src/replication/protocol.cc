@@ -6,6 +6,8 @@ namespace ashlar::replication {
 namespace {
 
 constexpr uint64_t kEventPublication = 2;
+// Ends each heartbeat. Without it, a replica of release 0.6.0 asks for no keyspace events.
+constexpr uint64_t kOffersEvents = 1;
 
 }  // namespace
 
@@ -13,16 +15,16 @@ std::string Heartbeat::encode() const {
   std::string payload;
   for (const uint64_t number : {last, now_ms, uint64_t{wants_sync}})
     append_varint(&payload, number);
-  if (offers_events) append_varint(&payload, 1);
+  append_varint(&payload, kOffersEvents);
   return payload;
 }
 
 Result<Heartbeat> Heartbeat::decode(std::string_view payload) {
   constexpr uint64_t kLatestMs = uint64_t{1} << 50;
   ByteReader in(payload);
-  const Heartbeat heartbeat{in.varint(), in.varint(), in.varint() != 0,
-                            in.left() > 0 && in.varint() != 0};
-  if (!in.ok() || in.left() > 0 || heartbeat.now_ms > kLatestMs) return malformed("heartbeat");
+  const Heartbeat heartbeat{in.varint(), in.varint(), in.varint() != 0};
+  if (in.varint() != kOffersEvents || !in.ok() || in.left() > 0 || heartbeat.now_ms > kLatestMs)
+    return malformed("heartbeat");
   return heartbeat;
 }
 

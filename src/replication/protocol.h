@@ -13,8 +13,6 @@
 namespace ashlar::replication {
 
 inline constexpr std::size_t kLargestPayloadBytes = kMaximumCommitBytes + 64;
-// A replica that supports this format version understands keyspace events.
-inline constexpr uint64_t kKeyspaceEventFormat = 5;
 
 // The primary's state after the commits that it has sent.
 struct Heartbeat {
@@ -23,8 +21,7 @@ struct Heartbeat {
 
   SequenceNumber last = 0;
   uint64_t now_ms = 0;
-  bool wants_sync = false;     // a client waits for Ack::durable
-  bool offers_events = false;  // the primary accepts Ack::event_classes
+  bool wants_sync = false;  // a client waits for Ack::durable
 };
 
 struct Ack {

@@ -37,9 +37,7 @@ std::string incompatibility(const Versions& own, const Versions& other, bool has
     return "the format version is " + std::to_string(needed) +
            "; upgrade the server that supports only " + std::to_string(supported);
   }
-  if (own.icu == other.icu) return {};
-  if (supported == kBaselineFormat) return "upgrade Ashlar on all servers before changing ICU";
-  if (!has_collated_index) return {};
+  if (own.icu == other.icu || !has_collated_index) return {};
   return "a collated index needs one ICU version; drop the index until all servers have the same";
 }
 
@@ -54,7 +52,7 @@ Result<Versions> Versions::parse(std::string_view text, uint64_t newest_format) 
   const std::string shown = printable(text.substr(0, kMaximumVersionsBytes));
   std::string_view rest = shown;
   Versions versions;
-  versions.newest_format = std::max(newest_format, kBaselineFormat);
+  versions.newest_format = newest_format;
   for (uint64_t* const number : {&versions.protocol, &versions.format}) {
     const std::string_view digits = take_version_field(&rest);
     std::from_chars(digits.begin(), digits.end(), *number);

@@ -10,8 +10,7 @@
 
 namespace ashlar::replication {
 
-// Releases that know only kBaselineFormat compare to_text() for equality. That text therefore
-// keeps its form, and each handshake carries `newest_format` where those releases ignore it.
+// Each handshake carries to_text(), and `newest_format` in a field of its own.
 struct Versions {
   // This program's versions, for data of that format version.
   static Versions own(uint64_t format = kBaselineFormat);

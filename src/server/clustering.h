@@ -5,7 +5,7 @@
 #include <memory>
 #include <vector>
 
-#include "net/listener.h"
+#include "net/event_loop.h"
 #include "server/run/parking.h"
 #include "server/run/router.h"
 
@@ -23,8 +23,6 @@ struct ServerParts {
   Executor& executor;
   PubSub& pubsub;
   Parking& parking;
-  // Serves a connection from another node, which needs no password.
-  std::function<void(net::Accepted)> adopt_peer;
   std::vector<LoopAccess> loops;
 };
 

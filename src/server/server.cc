@@ -160,7 +160,11 @@ Status Server::Parts::open() {
   if (cluster != nullptr) {
     ASHLAR_TRY(cluster->start());
   } else {
-    if (state.settings.primary) ASHLAR_TRY(replication->follow(*state.settings.primary).status());
+    if (state.settings.primary) {
+      ASHLAR_TRY(replication->follow(*state.settings.primary).status());
+    } else {
+      replication->raise_old_format();
+    }
     sweeper = std::make_unique<Sweeper>(&state, shard);
   }
   write_url_file(state.settings);
@@ -170,15 +174,11 @@ Status Server::Parts::open() {
 }
 
 void Server::Parts::attach_cluster() {
-  const auto adopt_peer = [this](net::Accepted accepted) {
-    const uint64_t id = state.clients.new_id();
-    loops[id % loops.size()]->adopt(std::move(accepted), id, Port::kPeer);
-  };
   std::vector<LoopAccess> access;
   access.reserve(loops.size());
   for (const auto& loop : loops)
     access.push_back({loop->events(), std::bind_front(&ClientLoop::dispatch, loop.get())});
-  cluster->attach({state, *executor, pubsub, *parking, adopt_peer, std::move(access)});
+  cluster->attach({state, *executor, pubsub, *parking, std::move(access)});
 }
 
 void Server::Parts::add_commands() {

@@ -33,4 +33,9 @@ Result<bool> try_format_version(TransactionState& transaction, uint64_t version)
   return true;
 }
 
+std::string format_refusal(std::string_view subject, uint64_t version) {
+  return std::string(subject) + " needs format version " + std::to_string(version) +
+         ", to which a cluster is raised once all nodes are up or removed; see ASH.UPGRADE STATUS";
+}
+
 }  // namespace ashlar::redis

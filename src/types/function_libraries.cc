@@ -6,6 +6,7 @@
 
 #include "base/coding.h"
 #include "base/try.h"
+#include "types/format_record.h"
 
 namespace ashlar::redis {
 namespace {
@@ -120,7 +121,7 @@ Status import_library(Store& store, std::string_view code) {
   Library& library = record.libraries[name];
   if (library.code == code) return {};
   ASHLAR_TRY_ASSIGN(const bool has_format, store.try_format(kFunctionFormat));
-  if (!has_format) return Status::unsupported("the database needs ASH.UPGRADE RAISE");
+  if (!has_format) return Status::unsupported(format_refusal("a library", kFunctionFormat));
   library = {name, 0, std::string(code), {}};
   return store_changed_libraries(store, std::move(record));
 }

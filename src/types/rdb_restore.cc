@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "base/try.h"
 #include "types/collection_builder.h"
+#include "types/format_record.h"
 #include "types/rdb_payload.h"
 #include "types/rdb_value.h"
 #include "types/stream_group.h"
@@ -18,8 +19,7 @@ constexpr std::size_t kTrailerBytes = sizeof(uint16_t) + sizeof(uint64_t);
 Status require_format(Store& store, uint64_t version) {
   ASHLAR_TRY_ASSIGN(const bool has_version, store.try_format(version));
   if (has_version) return {};
-  return Status::unsupported("the payload needs format version " + std::to_string(version) +
-                             "; upgrade all servers, then run ASH.UPGRADE RAISE");
+  return Status::unsupported(format_refusal("the payload", version));
 }
 
 Status restore_collection(Store& store, Key key, const Value& value, Input& input,

@@ -44,7 +44,7 @@ Result<std::string> find_on_shard(Cluster& nodes, const cluster::Cut& cut, int s
     if (snapshot.target.slots.contains(cluster::slot_of(entry.key))) keys->emplace_back(entry.key);
   }
   ASHLAR_TRY(found.status());
-  return nodes.world.random.one_in(20) ? "" : trace.encode();  // as a node of release 0.4.0
+  return nodes.world.random.one_in(20) ? "" : trace.encode();  // as if it were too large
 }
 
 // "held" is in no index, so a room can also be booked without a new index entry.

@@ -153,8 +153,7 @@ std::shared_ptr<Replica> Process::led_replica(GroupId group) const {
 
 void Process::greet(NodeId peer) {
   if (!greeted_.insert(peer).second) return;
-  world_.expect(directory_.learn_node(peer, address_of(peer), replication::Versions::own(),
-                                      {.protocol = cluster::kNewestProtocol}),
+  world_.expect(directory_.learn_node(peer, address_of(peer), replication::Versions::own(), {}),
                 "a handshake");
 }
 

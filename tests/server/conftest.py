@@ -1,6 +1,4 @@
 """Fixtures for the tests of the server as a process. ASHLAR_SERVER names the program."""
-import pathlib
-import shutil
 import subprocess
 
 import pytest
@@ -31,20 +29,6 @@ def start_server(tmp_path):
 @pytest.fixture
 def server(start_server):
     return start_server()
-
-
-@pytest.fixture
-def old_server(start_server):
-    """An empty server on a replicated folder of release 0.2.0, whose format no command raises."""
-    server = start_server()
-    server.kill()
-    shutil.rmtree(server.dir)
-    archive = pathlib.Path(__file__).parents[1] / "format/servers/replica4.tar.gz"
-    subprocess.run(["tar", "-xf", archive, "-C", server.folder, "--strip-components=1", "server0"],
-                   check=True)
-    emptying = [["ASH.INDEX", "DROP", "by_age"], ["FLUSHALL"]]
-    assert server.start().connect().pipeline(emptying) == ["OK", "OK"]
-    return server
 
 
 @pytest.fixture

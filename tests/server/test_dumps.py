@@ -90,15 +90,11 @@ def test_payloads_pass_in_both_directions(server, client, redis_server):
     assert redis(*backwards) == client(*backwards)
 
 
-def test_payloads_keep_deadlines_and_need_their_format(client, start_server, old_server):
+def test_payloads_keep_deadlines(client, start_server):
     fill(client, True)
     other = start_server().connect()
     copy_keys(client, other)
     assert content(other, True) == content(client, True)
-    old = old_server
-    for key in ["hash:small", "stream"]:
-        assert "ASH.UPGRADE RAISE" in old.connect()("RESTORE", key, 0, client("DUMP", key))
-    assert old.connect()("DBSIZE") == 0
 
 
 def test_values_beyond_one_commit_and_chunked_strings_pass(start_server):

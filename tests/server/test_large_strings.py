@@ -252,11 +252,8 @@ def test_a_feed_that_starts_late_gets_the_bytes_from_before(client):
     assert [change[2] for change in feed.changes()] == [*expected, b"short"]
 
 
-def test_a_replicated_database_keeps_plain_strings_until_it_is_raised(old_server, start_replica):
-    server, client, replica = old_server, old_server.connect(), start_replica(old_server)
+def test_a_replica_gets_the_chunks(server, client, replica):
     client("SETBIT", "k", 8_000_000, 1)
-    assert client("MEMORY", "USAGE", "k") > 1_000_000
-    assert client("ASH.UPGRADE", "RAISE") == "OK"
     client("SETBIT", "k", 0, 1)
     assert client("MEMORY", "USAGE", "k") < 10_000
     expect_equal(server, replica)

@@ -138,14 +138,9 @@ def test_a_transaction_from_before_the_build_conflicts(server, client):
     expect_sound(server)
 
 
-def test_a_replica_gets_an_index_once_the_format_is_raised(old_server, start_replica):
-    server, client, replica = old_server, old_server.connect(), start_replica(old_server)
+def test_a_replica_gets_the_index(server, client, replica):
     fill(client, "z", 0, 10_000)
-    assert not reads_ranks_on_the_event_loop(client, "z", 10_000)
-    expect_equal(server, replica)
-    assert built(client) == 0
-    assert client("ASH.UPGRADE", "RAISE") == "OK"
-    wait_until(lambda: built(client) == 1)
+    wait_until(lambda: reads_ranks_on_the_event_loop(client, "z", 10_000))
     fill(client, "z", 10_000, 5000)
     expect_equal(server, replica)
     reader = replica.connect()

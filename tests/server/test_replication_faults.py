@@ -82,7 +82,7 @@ def test_a_damaged_stream_is_fetched_again(server, client, proxy, start_replica,
 
 
 def with_token(token):
-    return lambda words: [*words[:4], token, *words[5:]]
+    return lambda words: [*words[:4], token, *words[5:]] if words[0] == b"ASH.SYNC" else words
 
 
 def test_a_foreign_stream_is_refused(server, client, proxy, start_server, start_replica):
@@ -105,7 +105,7 @@ def test_a_position_that_was_damaged_in_the_handshake_is_noticed(
     proxy.disconnect()
     client("SET", "k", "v")
     edits = [with_token(client("ASH.CHANGES")[0])]
-    proxy.edit = lambda words: edits.pop()(words) if edits else words
+    proxy.edit = lambda words: edits.pop()(words) if edits and words[0] == b"ASH.SYNC" else words
     proxy.is_open = True
     wait_until(lambda: ask(replica, "GET", "k") == b"v")
     assert not edits

@@ -5,14 +5,14 @@ import os
 import pathlib
 import runpy
 import subprocess
+import time
 
 import pytest
 
 import stored_structures
 import stored_transactions
-from gateways import keys_on_shards
 from replicas import ask, copies, expect_equal, expect_sound, point, promote, wait_for_error
-from servers import wait_until
+from servers import run_to_exit, wait_until
 from upgrades import (BASELINE, NEWEST, check_filled, cluster_on_stored_ports, expect_refusal,
                       format_of, unpack, upgrade_status)
 
@@ -20,6 +20,9 @@ Manifest = runpy.run_path(str(pathlib.Path(__file__).parents[1] / "format_reader
 
 RAISE = "ASH.UPGRADE", "RAISE"
 CREATE_COLLATED = "ASH.INDEX", "CREATE", "names", "FIELD", "name", "COLLATION", "sv"
+NEW_COMMAND = "XGROUP", "CREATE", "new", "g", 0, "MKSTREAM"
+RAISED = f"the format version was raised to {NEWEST}"
+NOT_RAISED = f"needs format version {NEWEST}", "once all nodes are up or removed"
 OTHER_ICU = """
 #include <string.h>
 #include <unicode/ucol.h>
@@ -45,19 +48,33 @@ def manifests_name_newest(node):
     return len(folders) >= 3 and all(NEWEST in Manifest(each).format_versions for each in folders)
 
 
-def as_baseline_replica(words):
-    return [word.removesuffix(b"+%d" % NEWEST) for word in words]
+def wait_for_raise(*servers):
+    wait_until(lambda: all(format_of(server) == NEWEST for server in servers), 60)
 
 
 @pytest.mark.parametrize("version", range(BASELINE, NEWEST + 1))
-def test_a_stored_replica_resumes(tmp_path, start_server, start_replica, version):
+def test_a_stored_primary_is_raised_and_its_replica_resumes(tmp_path, start_server, start_replica,
+                                                            version):
     unpack(f"replica{version}", tmp_path)
     primary = start_server()
+    assert format_of(primary) == NEWEST
     replica = start_replica(primary)
     expect_equal(primary, replica)
     check_filled(replica.connect())
     assert ask(replica, "GET", "last") == b"write" and copies(replica) == 0
-    assert format_of(primary) == format_of(replica) == version
+    assert format_of(replica) == NEWEST
+
+
+def test_a_stored_replica_is_raised_when_it_is_promoted(tmp_path, start_server, start_replica,
+                                                        proxy):
+    (tmp_path / "stored").mkdir()
+    unpack(f"replica{BASELINE}", tmp_path / "stored")
+    proxy.disconnect()
+    replica = start_replica(proxy, "--dir", tmp_path / "stored/server1/db", waits=False)
+    assert format_of(replica) == BASELINE
+    promote(replica)
+    assert format_of(replica) == NEWEST
+    check_filled(replica.connect())
 
 
 @pytest.mark.parametrize("version", range(BASELINE, NEWEST + 1))
@@ -68,16 +85,42 @@ def test_a_stored_cluster_starts_and_is_raised_once_all_nodes_are_up(tmp_path, v
             node.start()
         client = cluster.client()
         check_filled(client)
+        assert [format_of(node) for node in cluster.nodes[:2]] == [version] * 2
         if version < NEWEST:
             expect_refusal(client(*RAISE), "node 3", "is down")
         cluster.nodes[2].start()
+        wait_for_raise(*cluster.nodes)
         cluster.settle()
-        assert [format_of(node) for node in cluster.nodes] == [version] * 3
-        assert client(*RAISE) == "OK"
-        wait_until(lambda: all(format_of(node) == NEWEST for node in cluster.nodes))
         assert client("GET", "last") == b"write"
         for node in cluster.nodes:
             assert ask(node, "ASH.VERIFY")[-2:] == [b"problems", []]
+            wait_until(lambda: manifests_name_newest(node))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("database", ["raft-log", "shard-1", "meta"])
+def test_a_raise_that_a_crash_interrupts_is_finished(tmp_path, database):
+    unpack(f"cluster{BASELINE}", tmp_path)
+    with cluster_on_stored_ports(tmp_path) as cluster:
+        for node in cluster.nodes[:2]:
+            node.start()
+        check_filled(cluster.client())
+        manifests = list(tmp_path.glob(f"node[12]/db/{database}/MANIFEST-*"))
+        before = [path.read_bytes() for path in manifests]
+        assert len(manifests) == 2
+        cluster.nodes[2].start()
+        deadline = time.monotonic() + 60
+        while [path.read_bytes() for path in manifests] == before:
+            assert time.monotonic() < deadline
+        for node in cluster.nodes:
+            node.process.kill()
+        for node in cluster.nodes:
+            node.kill()
+            node.start()
+        wait_for_raise(*cluster.nodes)
+        cluster.settle()
+        check_filled(cluster.client())
+        for node in cluster.nodes:
             wait_until(lambda: manifests_name_newest(node))
 
 
@@ -97,21 +140,52 @@ def test_a_stored_cluster_ends_the_transactions_that_a_kill_left_open(tmp_path, 
         assert late.gateway()("ASH.VERIFY")[-2:] == [b"problems", []]
 
 
-def test_the_gateway_of_an_old_cluster_works_once_it_is_raised(tmp_path):
+def test_an_old_cluster_with_a_dead_node_is_raised_once_that_is_removed(tmp_path, server):
+    assert ask(server, *NEW_COMMAND) == "OK"
+    restore = "RESTORE", "new", 0, ask(server, "DUMP", "new")
     unpack(f"cluster{BASELINE}", tmp_path)
     with cluster_on_stored_ports(tmp_path, gateway=True) as cluster:
-        clients = [node.gateway() for node in cluster.start().nodes]
-        keys = keys_on_shards(cluster)
+        survivors = cluster.nodes[:2]
+        gateways = [node.start().gateway() for node in survivors]
+        client = cluster.client()
+        check_filled(client)
+        keys = "{a}", "{b}"
         write = "MSET", keys[0], 1, keys[1], 2
-        for client in clients:
+        for gateway in gateways:
             for command in write, ["GET", "last"], ["ASH.PREFIX", "person:"], ["ASH.BEGIN"]:
-                expect_refusal(client(*command), "needs format version 5", "ASH.UPGRADE RAISE")
-        assert [cluster.client()("EXISTS", key) for key in keys] == [0, 0]
-        assert clients[0](*RAISE) == "OK"
-        for client in clients:
-            wait_until(lambda: client(*write) == "OK")
-            assert client("MGET", *keys, "last") == [b"1", b"2", b"write"]
-            check_filled(client)
+                expect_refusal(gateway(*command), *NOT_RAISED)
+            assert gateway("PUBLISH", "channel", "text") == 0
+        for command in (NEW_COMMAND, restore, ["HEXPIRE", "hash", 100, "FIELDS", 1, "field"],
+                        ["ASH.INDEX", "CREATE", "one", "FIELD", "age", "UNIQUE"]):
+            expect_refusal(client(*command), *NOT_RAISED)
+        assert client("FUNCTION", "FLUSH") == "OK"
+        assert [client("EXISTS", key) for key in keys] == [0, 0]
+        assert client("ASH.CLUSTER", "REMOVE", 3, "FORCE") == "OK"
+        wait_for_raise(*survivors)
+        for gateway in gateways:
+            wait_until(lambda: gateway(*write) == "OK")
+            assert gateway("MGET", *keys, "last") == [b"1", b"2", b"write"]
+            check_filled(gateway)
+
+
+def test_an_old_cluster_is_split_and_backed_up_before_the_raise(tmp_path, make_cluster):
+    unpack(f"cluster{BASELINE}", tmp_path)
+    backups = tmp_path / "backups"
+    with cluster_on_stored_ports(tmp_path) as cluster:
+        for node in cluster.nodes[:2]:
+            node.set_flag("--backup-dir", backups)
+            node.start()
+        client = cluster.client()
+        check_filled(client)
+        assert client("ASH.CLUSTER", "SPLIT", 1) == 3
+        wait_until(lambda: len(cluster.shards()) == 3)
+        assert len(client("ASH.CLUSTER", "BACKUP")) == 3
+        assert format_of(cluster.nodes[0]) == BASELINE
+    restored = make_cluster(nodes=1)
+    restoring = run_to_exit("restore", "--dir", restored.nodes[0].dir, "--from", backups)
+    assert restoring.returncode == 0, restoring.stderr
+    check_filled(restored.start().client())
+    assert format_of(restored.nodes[0]) == NEWEST
 
 
 def test_the_stored_structures_of_version_5_are_read_and_sound(tmp_path, start_server):
@@ -155,29 +229,6 @@ def test_raising_checks_its_arguments_and_user_and_changes_no_key(server, client
         assert format_of(each) == int(each.connect().info("server")["format_version"]) == NEWEST
 
 
-def test_an_old_replica_prevents_the_raise_or_is_cut_off_before_it(server, client, replica,
-                                                                   start_proxy, start_replica):
-    direct, chained = start_proxy(server), start_proxy(replica)
-    direct.edit = chained.edit = as_baseline_replica
-    old = start_replica(direct)
-    assert [each["newest_format_version"] for each in upgrade_status(server)["members"]] == [
-        NEWEST, BASELINE]
-    expect_refusal(client(*RAISE), f"127.0.0.1:{old.port}", "upgrade it first")
-    expect_refusal(client(*NEW_COMMAND), f"needs format version {NEWEST}")
-    point(old, chained)
-    expect_equal(server, old)
-    wait_until(lambda: client(*RAISE) == "OK")
-    wait_for_error(old, f"the format version is {NEWEST}")
-    assert format_of(old) == BASELINE
-    chained.edit = None
-    expect_equal(server, old)
-    assert format_of(old) == NEWEST and copies(old) == 1
-
-
-NEW_COMMAND = "XGROUP", "CREATE", "new", "g", 0, "MKSTREAM"
-RAISED = f"the format version was raised to {NEWEST}"
-
-
 def test_a_feed_disables_no_command_of_a_new_database(server, client):
     assert client("ASH.CHANGES")[1] == []
     server.kill()
@@ -194,17 +245,6 @@ def test_a_replica_disables_no_command_of_a_new_database(server, replica, promot
     assert ask(server, *NEW_COMMAND) == "OK"
     expect_equal(server, replica)
     assert RAISED in replica.log.read_text()
-
-
-def test_an_old_replicated_database_waits_for_the_operator(tmp_path, start_server, start_replica):
-    unpack(f"replica{BASELINE}", tmp_path)
-    primary = start_server()
-    resumed, copied = start_replica(primary), start_replica(primary)
-    promote(copied)
-    for server in primary, copied:
-        expect_refusal(ask(server, *NEW_COMMAND), f"needs format version {NEWEST}")
-    assert ask(primary, *RAISE) == ask(primary, *NEW_COMMAND) == "OK"
-    wait_until(lambda: RAISED in resumed.log.read_text())
 
 
 def test_a_raise_for_a_rank_index_is_logged(server, client):

@@ -284,10 +284,7 @@ class Worker:
                                            *(json.dumps(step.command) for step in steps)]])
 
     def send_begin(self, *options):
-        """Release 0.3.0 has only the plain form."""
-        more = self.random.choice([[], ["NOFEED"], ["DEFERRED"]])
-        if not more or self.connection()("ASH.BEGIN", *options, *more) != "OK":
-            self.call("ASH.BEGIN", *options)
+        self.call("ASH.BEGIN", *options, *self.random.choice([[], ["NOFEED"], ["DEFERRED"]]))
 
     def by_begin(self):
         transaction = self.begin()

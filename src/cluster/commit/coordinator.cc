@@ -39,12 +39,10 @@ void Coordinator::call(const Target& target, Request request, Respond respond) c
   if (target.node == 0) return respond({Outcome::kLost});
   request.group = target.group;
   request.slots = target.slots;
-  if (waits_for_locks(request.verb) && topology()->speaks(target.node, kCommandCallProtocol)) {
+  if (waits_for_locks(request.verb)) {
     request.details = {std::move(request.locks.names), request.timeout_ns / 1'000'000};
     // The shard gives up first, so that it grants nothing to a caller who has left.
     request.timeout_ns = std::min(request.timeout_ns, Messenger::kTimeoutNs) + kRefusalTravelNs;
-  } else {
-    request.locks.forget_names();
   }
   messenger_.call(target.node, request, std::move(respond));
 }

@@ -151,12 +151,6 @@ void LockTable::note_prepared(const PreparedBranch& branch) {
     found->second.prepared = branch;
 }
 
-void LockTable::note_older_release(Token branch) {
-  const Locked lock(mutex_);
-  if (const auto found = holders_.find(branch); found != holders_.end())
-    found->second.is_of_older_release = true;
-}
-
 std::optional<std::vector<PreparedBranch>> LockTable::prepared() const {
   const Locked lock(mutex_);
   if (!is_open_) return std::nullopt;
@@ -165,13 +159,6 @@ std::optional<std::vector<PreparedBranch>> LockTable::prepared() const {
     if (holder.prepared.token != 0) branches.push_back(holder.prepared);
   }
   return branches;
-}
-
-bool LockTable::has_older_release() const {
-  const Locked lock(mutex_);
-  return !is_open_ || std::ranges::any_of(holders_, [](const auto& each) {
-    return each.second.is_of_older_release;
-  });
 }
 
 void LockTable::release(Token branch, SequenceNumber written) {

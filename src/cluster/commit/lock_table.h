@@ -88,8 +88,6 @@ class LockTable {
 
   // At least the branches that have prepared writes. Nullopt until those are loaded.
   std::optional<std::vector<PreparedBranch>> prepared() const;
-  // Whether a writing branch may have a coordinator that does not follow [2PC-8].
-  bool has_older_release() const;
 
   // --- The participant ---
   uint64_t next_arrival() { return ++arrivals_; }
@@ -103,7 +101,6 @@ class LockTable {
   void set_phase(Token branch, Phase phase);
   void set_footprint(Token branch, Footprint footprint);
   void note_prepared(const PreparedBranch& branch);
-  void note_older_release(Token branch);
   // `written` is the commit with its writes, or 0.
   void release(Token branch, SequenceNumber written);
   // Marks the turns whose slots are free.
@@ -121,7 +118,6 @@ class LockTable {
     uint64_t since_ns = 0;
     PreparedBranch prepared;
     std::optional<Footprint> footprint;
-    bool is_of_older_release = false;
   };
 
   Token old_branch(Token branch, const LockSet& locks, uint64_t age_ms, uint64_t now_ns) const

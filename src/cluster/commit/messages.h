@@ -20,7 +20,7 @@ enum class Verb : unsigned char {
   // `snapshot` it checks whether `keys` or `ranges` have changed since. Without, it returns `keys`.
   // Unless `limit` is 0, it does not wait for a branch that is older than so many milliseconds, but
   // names that in a kBusy [2PC-7]. `operations`, if any, are all that a new branch will write, and
-  // give it a footprint [LOCK-4]. Release 0.4.0 ignores them.
+  // give it a footprint [LOCK-4].
   kLock,
   // Takes a snapshot. A barrier also stops the shard's writes, for at most `limit` milliseconds.
   kPin,
@@ -49,8 +49,6 @@ enum class Verb : unsigned char {
   // See cluster/gateway/cut_backup.h.
   kBeginBackup,
   kFinishBackup,
-  // These need kCommandCallProtocol.
-  //
   // Once `locks` are free, takes a snapshot, or checks whether `keys` or `ranges` have changed
   // since `snapshot`. Unless `keys_only`, it returns `keys` as kLock does. It confirms the leader.
   kPeek,
@@ -69,7 +67,7 @@ constexpr bool waits_for_locks(Verb verb) {
   return verb == Verb::kLock || verb == Verb::kWatch || verb == Verb::kPeek;
 }
 
-// What a verb that waits for locks has from kCommandCallProtocol on.
+// What a verb that waits for locks must have, and no other verb has.
 struct LockDetails {
   LockedNames names;  // of Request::locks, while it travels
   uint64_t wait_ms = 0;

@@ -75,6 +75,9 @@ Participant::Participant(Env& env, redis::Shard* shard, Coordinator* coordinator
 
 void Participant::receive(Request request, Respond respond, std::shared_ptr<ReadBuffer> reads,
                           SequenceNumber validated) {
+  // [CUT-3]
+  if (waits_for_locks(request.verb) && !request.details && !ASHLAR_MUTANT("lock-without-details"))
+    return respond({Outcome::kLost});
   if (request.verb == Verb::kMark || request.verb == Verb::kSeal)
     return pass_mark_(std::move(request), std::move(respond));
   if (request.verb == Verb::kRenew) snapshots.renew(request.tokens, env_.monotonic_ns());
@@ -152,9 +155,8 @@ Response Participant::mark(const Request& request) {
   return response;
 }
 
-// In this order, since a branch ends after its commit [CUT-1] [CUT-3].
+// [CUT-1]
 Outcome Participant::check_mark(const Request& request) const {
-  if (locks.has_older_release() && !ASHLAR_MUTANT("older-release-ignored")) return Outcome::kBusy;
   const redis::Shard::Lease lease = shard_.try_lease();
   const auto pinned = lease ? find_validating(request.snapshot) : nullptr;
   const bool is_current =
@@ -336,9 +338,8 @@ std::optional<Response> Participant::try_grant(std::list<Call>::iterator call) {
     ++coordinator_.counters.lock_waits;
   }
   const uint64_t waited_ns = now_ns_ - call->arrival_ns;
-  if (waited_ns < kLongestLockWaitNs &&
-      (!request.details || waited_ns / 1'000'000 < request.details->wait_ms))
-    return std::nullopt;
+  const uint64_t wait_ms = request.details ? request.details->wait_ms : 0;
+  if (waited_ns < kLongestLockWaitNs && waited_ns / 1'000'000 < wait_ms) return std::nullopt;
   ++coordinator_.counters.lock_timeouts;
   return Response{Outcome::kBusy};
 }
@@ -421,8 +422,6 @@ Result<Response> Participant::grant(const Request& request, SequenceNumber valid
   branch.is_caller_gone = request.is_caller_gone;
   if (!request.ends_with_key) branch.last_phase = LockTable::Phase::kEnding;
   locks.hold(response.token, branch.locks, LockTable::Phase::kOpen, now_ns_);
-  if (!request.details && request.locks.mode == LockMode::kExclusive)
-    locks.note_older_release(response.token);
   return response;
 }
 

@@ -31,8 +31,8 @@ Status for_each_record(TransactionState& transaction, std::string_view prefix,
   return cursor->status();
 }
 
-// A record's locks have no prefixes and cover the whole shard instead, which is all that release
-// 0.3.0 reads. So each prefix is stored as a write: the deletion of a key that never exists.
+// A record's locks have no prefixes and cover the whole shard instead. So each prefix is stored as
+// a write: the deletion of a key that never exists.
 std::string encode_prepared(const BranchName& home, LockSet locks, std::string_view operations) {
   std::string marked;
   if (!locks.covers_shard) {

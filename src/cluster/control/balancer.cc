@@ -15,6 +15,7 @@ namespace {
 constexpr std::chrono::milliseconds kPlanInterval{500};
 constexpr std::chrono::milliseconds kEffectTime{2500};
 constexpr std::chrono::milliseconds kFlushTime{5000};
+constexpr uint64_t kRaiseRetryNs = 2'000'000'000;
 
 // Whether the topology shows what the step has begun.
 bool has_effect(const Step& step, const Topology& before, const Topology& now) {
@@ -109,6 +110,7 @@ void Balancer::work() {
   UniqueLock lock(mutex_);
   while (!is_stopping_) {
     lock.unlock();
+    raise_format_if_due(*directory_.topology());
     const auto topology = directory_.topology();
     const NodeId self = context_.identity.node;
     static_cast<void>(readiness_.check(*topology, self, redis::steady_ns()).ok());
@@ -136,6 +138,20 @@ void Balancer::work() {
                         [this]() ASHLAR_REQUIRES(mutex_) { return is_stopping_; });
     }
   }
+}
+
+// Each step of a raise may be repeated, also by several nodes at once. The pause after a failure
+// leaves time for the steps that repair the cluster.
+void Balancer::raise_format_if_due(const Topology& topology) {
+  const NodeId self = context_.identity.node;
+  const uint64_t now_ns = redis::steady_ns();
+  if (now_ns < next_raise_ns_ || !should_raise_format(topology, self, now_ns)) return;
+  const Status raised =
+      client_.call_node(self, {"ASH.UPGRADE", "RAISE", std::to_string(kCommonFormat)}).status();
+  next_raise_ns_ = redis::steady_ns() + kRaiseRetryNs;
+  if (raised.ok()) return;
+  context_.server.log(LogLevel::kWarning, "format version not raised",
+                      {{"error", redis::error_text(raised)}});
 }
 
 Status Balancer::take(const Step& step, const Topology& topology) {

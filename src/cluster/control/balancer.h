@@ -1,4 +1,4 @@
-// Carries out the plan, on the node that leads the meta group.
+// Carries out the plan, on the node that leads the meta group, and raises an old format version.
 #pragma once
 
 #include <condition_variable>
@@ -34,12 +34,14 @@ class Balancer {
 
  private:
   void work();
+  void raise_format_if_due(const Topology& topology);
   Status take(const Step& step, const Topology& topology);
 
   const NodeContext& context_;
   const Directory& directory_;
   ShardClient& client_;
   const Readiness& readiness_;
+  uint64_t next_raise_ns_ = 0;  // the thread's
   Mutex mutex_;
   std::condition_variable changed_;
   bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;

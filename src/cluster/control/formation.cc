@@ -121,7 +121,6 @@ Result<Identity> Formation::found() {
   std::ranges::sort(addresses);
   Identity identity = this->identity();
   std::optional<std::pair<net::Address, Greeting>> formed;
-  uint64_t format = kNewestFormat;
   Status waiting;
   bool is_any_called = false;
   for (const net::Address& address : addresses) {
@@ -142,7 +141,6 @@ Result<Identity> Formation::found() {
     if (greeting->cluster != 0 && (!formed || formed->second.founding.founders.empty()))
       formed.emplace(address, *greeting);
     is_any_called = is_any_called || greeting->is_called;
-    format = std::min(format, greeting->format);
     greeting->node.address = address;
     identity.founding.founders.push_back(std::move(greeting->node));
   }
@@ -177,19 +175,16 @@ Result<Identity> Formation::found() {
   if (redis::steady_ns() < begun_ns_ + kMemberWaitNs ||
       (is_any_called && !has_seeds(identity.founding)))
     return Status::busy("a cluster's members may still call");
-  return complete_founding(std::move(identity), format);
+  return complete_founding(std::move(identity));
 }
 
-Result<Identity> Formation::complete_founding(Identity identity, uint64_t format) const {
+Result<Identity> Formation::complete_founding(Identity identity) const {
   identity.founding.replicas = std::max(settings_.cluster.replicas, kReplicasPerShard);
-  if (format < kPlacementFormat) {
-    for (Founder& founder : identity.founding.founders) founder.zone.clear();
-  }
   // Data that the founders bring is split only on request.
   const int usual = has_seeds(identity.founding) ? 1 : kUsualShards;
   identity.founding.shards = settings_.cluster.shards == 0 ? usual : settings_.cluster.shards;
   ASHLAR_TRY(check_seeds(identity.founding));
-  ASHLAR_TRY(context_.require_format(format));
+  ASHLAR_TRY(context_.require_format(kCommonFormat));
   identity.cluster = identity.founding.cluster_id();
   return identity;
 }

@@ -47,7 +47,7 @@ class Formation {
   Result<Identity> found();
   // Nullopt unless one has called in the last seconds.
   std::optional<net::Address> calling_member() const;
-  Result<Identity> complete_founding(Identity identity, uint64_t format) const;
+  Result<Identity> complete_founding(Identity identity) const;
   Result<Identity> adopt(const Greeting& formed, const net::Address& through,
                          const net::Address& own);
   Result<Identity> join(const net::Address& through, const net::Address& own);
@@ -69,7 +69,7 @@ class Formation {
 inline NodeProfile profile_of(const redis::ClusterSettings& settings) {
   const bool announces = settings.gateway_port != 0 && settings.announced_gateway_port != 0;
   return {settings.zone, settings.announced, settings.replicas,
-          announces ? settings.announced_gateway_port : settings.gateway_port, kNewestProtocol};
+          announces ? settings.announced_gateway_port : settings.gateway_port};
 }
 
 // The answer for Purpose::kJoin, from a node of the cluster. `seen_as` is the caller's host.

@@ -1,5 +1,6 @@
 #include "cluster/control/greeting.h"
 
+#include "base/release.h"
 #include "base/try.h"
 
 namespace ashlar::cluster {
@@ -25,15 +26,15 @@ Result<Greeting> Greeting::decode(std::string_view bytes) {
   ByteReader in(bytes);
   Greeting greeting{in.varint(), std::string(in.prefixed()), Founder::read(&in), {}};
   ASHLAR_TRY_ASSIGN(greeting.founding, Founding::decode(in.prefixed()));
-  if (in.left() == 0) return greeting;  // from a release that knows only kBaselineFormat
   greeting.format = in.varint();
   greeting.node.zone = in.prefixed();
   for (uint64_t count = in.varint(); count > 0 && in.ok(); --count) {
     const auto id = static_cast<NodeId>(in.varint());
     greeting.live_nodes[id] = read_address(&in);
   }
-  greeting.is_called = in.left() > 0 && in.varint() != 0;
-  if (!in.ok()) return replication::malformed("greeting");
+  greeting.is_called = in.varint() != 0;
+  // Only the greetings of releases that are refused end early.
+  if (!in.ok()) return check_peer_release("that node", {});
   return greeting;
 }
 

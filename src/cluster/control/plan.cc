@@ -404,6 +404,21 @@ bool expects_replicas(const Topology& topology, NodeId node) {
   return Planner(topology, UINT64_MAX, 0).expects_replicas(node);
 }
 
+bool should_raise_format(const Topology& topology, NodeId self, uint64_t now_ns) {
+  constexpr uint64_t kFollowerDelayNs = 3'000'000'000;
+  const uint64_t delay_ns = topology.meta.leader == self ? 0 : kFollowerDelayNs;
+  const auto is_ready = [&](const auto& listed) {
+    const NodeView& node = listed.second;
+    return !node.is_listed || node.entry.state == NodeState::kRemoved ||
+           (node.is_up() && now_ns - node.changed_ns >= delay_ns);
+  };
+  // A node learns the format version together with the table of nodes.
+  const NodeView* const own = topology.node(self);
+  return topology.format_version < kCommonFormat && own != nullptr && own->is_listed &&
+         topology.meta.leader != 0 && topology.has_all_leaders() &&
+         std::ranges::all_of(topology.nodes, is_ready);
+}
+
 bool is_settled(const Topology& topology) {
   const auto is_busy = [&](const ShardView& shard) {
     const Members& members = shard.shape.members;

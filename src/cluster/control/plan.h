@@ -52,6 +52,11 @@ std::optional<Step> plan_step(const Topology& topology, uint64_t now_ns,
 // Whether later steps may give the node a replica of a further shard, or a vote in the meta group.
 bool expects_replicas(const Topology& topology, NodeId node);
 
+// Whether the node `self` should now raise the cluster to kCommonFormat: all nodes are up or
+// removed, and all groups have leaders. The meta group's leader does it. The other nodes wait a few
+// seconds longer, because a leader of release 0.6.0 leaves it to the operator.
+bool should_raise_format(const Topology& topology, NodeId self, uint64_t now_ns);
+
 // Whether nothing is being moved, rebuilt, split or removed, and nothing is due.
 bool is_settled(const Topology& topology);
 

@@ -398,5 +398,23 @@ TEST(SafetyChecks, ARemovalKeepsTheLastRedundancy) {
   EXPECT_TRUE(check_removal(cluster.topology(), 3).ok());
 }
 
+TEST(FormatRaise, WaitsForEveryNodeThatIsNotRemovedAndBeginsOnTheLeaderOfMeta) {
+  constexpr uint64_t kMinuteNs = 60'000'000'000;
+  Topology topology = ModelCluster(2).topology();
+  const NodeId leader = topology.meta.leader;
+  const NodeId other = leader % 3 + 1;
+  EXPECT_FALSE(should_raise_format(topology, leader, kMinuteNs));
+  topology.format_version = kBaselineFormat;
+  EXPECT_TRUE(should_raise_format(topology, leader, 0));
+  EXPECT_FALSE(should_raise_format(topology, other, 0));
+  EXPECT_TRUE(should_raise_format(topology, other, kMinuteNs));
+  topology.nodes[4].is_listed = true;
+  EXPECT_FALSE(should_raise_format(topology, leader, kMinuteNs));
+  topology.nodes[4].entry.state = NodeState::kRemoved;
+  EXPECT_TRUE(should_raise_format(topology, leader, kMinuteNs));
+  topology.shards[0].leader = 0;
+  EXPECT_FALSE(should_raise_format(topology, leader, kMinuteNs));
+}
+
 }  // namespace
 }  // namespace ashlar::cluster

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/limits.h"
-#include "cluster/commit/records.h"
 #include "replication/protocol.h"
 #include "server/run/key_observer.h"
 
@@ -12,7 +11,7 @@ namespace {
 
 constexpr uint64_t kRequestRenewalNs = 1'000'000'000;
 constexpr uint64_t kRenewalsPerPeriod = 10;
-// No setting has this class, so an earlier release drops such an event.
+// No setting has this class.
 constexpr redis::EventClasses kMarkEvent = 1U << 30;
 constexpr std::size_t kKeptMarks = 1024;
 
@@ -68,9 +67,7 @@ void Publications::renew_requests(uint64_t now_ns) {
     if (++renewals_ % kRenewalsPerPeriod == 0) requested_before_ = std::exchange(requested_, 0);
     report_requested_events();
   }
-  // A node of an earlier release would take an event for a message.
-  const bool may_ask = context_.server.settings.cluster.gateway_port != 0 &&
-                       context_.directory.format_version() >= kTransactionFormat;
+  const bool may_ask = context_.server.settings.cluster.gateway_port != 0;
   const redis::EventClasses wanted = may_ask ? context_.server.tunables.published_events() : 0;
   if ((std::exchange(own_request_, wanted) != wanted || is_due) && wanted != 0)
     send_(replication::Publication{{}, {}, false, wanted}.encode());

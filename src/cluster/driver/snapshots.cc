@@ -17,7 +17,7 @@ constexpr std::chrono::seconds kSnapshotTimeout{20};
 constexpr std::chrono::milliseconds kSnapshotKeepAlive{500};
 // After a failure, since Raft asks again at once and a checkpoint is costly.
 constexpr uint64_t kSnapshotRetryTicks = 10;
-// The answer of a receiver that follows each chunk with a kEcho of the bytes so far, as a varint.
+// The receiver's answer. It follows each chunk with a kEcho of the bytes so far, as a varint.
 constexpr std::string_view kPacedAnswer = "paced";
 constexpr uint64_t kRoundTripsOfDial = 3;
 
@@ -44,17 +44,17 @@ Status send_paced(const replication::Checkpoint& checkpoint, Peer& peer, uint64_
 }
 
 Status receive_files(const NodeContext& context, Replica& replica, Peer& peer,
-                     const std::string& incoming, bool is_paced) {
+                     const std::string& incoming) {
   const auto on_chunk = [&] {
     if (replica.shard->is_retired) return Status::busy("the replica was removed");
     std::string echo;
     append_varint(&echo, replica.transfer.done_bytes);
-    return is_paced ? peer.out.send(Type::kEcho, {echo}) : Status();
+    return peer.out.send(Type::kEcho, {echo});
   };
   const auto admit = [&](uint64_t bytes) {
     return context.space.admit_snapshot(bytes, replica.stored_bytes());
   };
-  ASHLAR_TRY(peer.out.send(Type::kAnswer, {is_paced ? kPacedAnswer : std::string_view()}));
+  ASHLAR_TRY(peer.out.send(Type::kAnswer, {kPacedAnswer}));
   return replication::receive_folder(context.env, incoming, &peer.in, &replica.transfer, on_chunk,
                                      admit);
 }
@@ -162,25 +162,21 @@ Status SnapshotSender::send(const Transfer& job) {
   const uint64_t round_trip_ns = (redis::steady_ns() - dialed_ns) / kRoundTripsOfDial;
   Peer& peer = *connection.peer;
   peer.timeout = kSnapshotTimeout;
-  replication::TransferProgress progress;
   Result<replication::Checkpoint> checkpoint =
       Status::busy("the shard's database is being replaced");
   // Sending needs no lease, so it holds up neither a split nor the replica's removal.
   if (const redis::Shard::Lease lease = replica.shard->try_lease()) {
-    const bool sends_backlog =
-        context_.directory.format_version() > kBaselineFormat && !goes_to_full_disk(job);
     checkpoint = replication::Checkpoint::make(
         replica.shard->engine(), &peer.out,
-        sends_backlog ? CheckpointLog::kWithBacklog : CheckpointLog::kUnflushed);
+        goes_to_full_disk(job) ? CheckpointLog::kUnflushed : CheckpointLog::kWithBacklog);
   }
   ASHLAR_TRY(checkpoint.status());
-  ASHLAR_TRY(connection.answer == kPacedAnswer ? send_paced(*checkpoint, peer, round_trip_ns)
-                                               : checkpoint->send(&peer.out, &progress));
+  ASHLAR_TRY(send_paced(*checkpoint, peer, round_trip_ns));
   return peer.in.expect(Type::kAnswer).status();
 }
 
 Status receive_snapshot(const NodeContext& context, Host& host, Replica& replica,
-                        const Envelope& envelope, Peer& peer, bool is_paced) {
+                        const Envelope& envelope, Peer& peer) {
   if (replica.is_damaged() || replica.is_receiving.exchange(true)) {
     return Status::busy("the replica cannot take a snapshot now");
   }
@@ -192,7 +188,7 @@ Status receive_snapshot(const NodeContext& context, Host& host, Replica& replica
   replica.transfer.done_bytes = replica.transfer.total_bytes = 0;
   const std::string incoming = join_path(context.folder_of(replica.group), kIncomingFolderName);
   bool is_in_use = false;
-  Status taken = receive_files(context, replica, peer, incoming, is_paced);
+  Status taken = receive_files(context, replica, peer, incoming);
   if (taken.ok())
     taken = take_snapshot(context, host, replica, envelope, peer, incoming, &is_in_use);
   // An installation that was cut off needs its files, and removes them when it is finished.

@@ -47,8 +47,8 @@ class SnapshotSender {
 };
 
 // Serves a connection for Purpose::kSnapshot: receives and verifies the folder, and offers it to
-// Raft. If `is_paced`, which the sender must support, each chunk is acknowledged.
+// Raft. Each chunk is acknowledged.
 Status receive_snapshot(const NodeContext& context, Host& host, Replica& replica,
-                        const Envelope& envelope, Peer& peer, bool is_paced);
+                        const Envelope& envelope, Peer& peer);
 
 }  // namespace ashlar::cluster

@@ -42,18 +42,12 @@ void add_fan_out_keys(redis::CommandTable* table);
 void add_fan_out_functions(redis::CommandTable* table);
 // ASH.VERIFY, ASH.COMPACT and ASH.FLUSH.
 void add_fan_out_maintenance(redis::CommandTable* table);
-// ASH.CLUSTER BACKUP before format version 5, when there are no cuts, and one part of its reply.
-Status back_up_each_shard(const ClusterView& view, redis::Call& call);
-void reply_shard_backup(redis::Reply& reply, GroupId group, const SlotRange& slots,
-                        std::string_view node, std::string_view folder, int64_t number);
 // ASH.PART: what these ask of one shard.
 void add_part_commands(redis::CommandTable* table);
 
-// For a split or a new index, which a prepared transaction must not meet [2PC-3]. Null before there
-// are such transactions.
+// For a split or a new index, which a prepared transaction must not meet [2PC-3].
 inline Result<std::unique_ptr<Span>> close_shard_to_branches(const ClusterView& view,
                                                              const SlotRange& slots) {
-  if (view.context.directory.format_version() < kTransactionFormat) return std::unique_ptr<Span>();
   Patience patience(&view.context.coordinator, {},
                     redis::steady_ns() + Participant::kBranchLeaseNs);
   auto barrier = raise_barrier(patience, slots.first);

@@ -200,21 +200,11 @@ Status set_read_mode(Call& call) {
 
 Status choose_shard(Call& call) {
   ClientRoute& route = route_of(call);
-  const bool is_peer = redis::client_of(call).route.is_peer();
-  // A peer may add a database and a snapshot.
-  const bool has_moment = is_peer && call.args.size() == 6;
-  if (call.args.size() != 2 && call.args.size() != 4 && !has_moment) return redis::syntax_error();
+  if (call.args.size() != 2 && call.args.size() != 4) return redis::syntax_error();
   route.forget_shard();
-  if (is_peer) call.database = 0;
-  if (has_moment) {
-    ASHLAR_TRY_ASSIGN(call.database,
-                      redis::integer_argument(call.args[4], 0, redis::kDatabaseCount - 1));
-    ASHLAR_TRY_ASSIGN(route.snapshot, redis::integer_argument(call.args[5]));
-  }
   if (is_word(call.args[1], "none")) return answer_ok(call);
-  ASHLAR_TRY_ASSIGN(const int64_t group,
-                    redis::integer_argument(call.args[1], is_peer ? 0 : 1, UINT32_MAX));
-  if (call.args.size() >= 4) {
+  ASHLAR_TRY_ASSIGN(const int64_t group, redis::integer_argument(call.args[1], 1, UINT32_MAX));
+  if (call.args.size() == 4) {
     ASHLAR_TRY_ASSIGN(const int64_t first,
                       redis::integer_argument(call.args[2], 0, kSlotCount - 1));
     ASHLAR_TRY_ASSIGN(const int64_t last,

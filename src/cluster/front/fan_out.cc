@@ -41,7 +41,6 @@ struct FanOut::Part {
   Answer answer;
   SlotRange shard_slots;
   Status outcome{};
-  bool is_traced = false;
 };
 
 void FanOut::run(std::span<Part> parts, const WordsOfShard& command,
@@ -61,9 +60,7 @@ void FanOut::run(std::span<Part> parts, const WordsOfShard& command,
       options.patience = {};
       if (const auto own = cut->overlays.find(part.shard_slots.first); own != cut->overlays.end())
         options.overlay = own->second;
-      part.is_traced =
-          cut->reads != nullptr && cut->topology->speaks(options.node, kQueryTraceProtocol);
-      if (part.is_traced) words.insert(words.begin(), {"ASH.PART", "TRACE"});
+      if (cut->reads != nullptr) words.insert(words.begin(), {"ASH.PART", "TRACE"});
     }
     calls.push_back({part.answer.group, std::move(words), std::move(options)});
   }
@@ -72,7 +69,7 @@ void FanOut::run(std::span<Part> parts, const WordsOfShard& command,
   for (std::size_t at = 0; at < parts.size(); ++at) {
     Part& part = parts[at];
     if (cut != nullptr && cut->reads != nullptr)
-      cut->reads->add(part.shard_slots.first, part.is_traced ? take_trace(&replies[at]) : "");
+      cut->reads->add(part.shard_slots.first, take_trace(&replies[at]));
     part.outcome = replies[at].status();
     // A cancellation ends the wait, but not the shard's write.
     if (!common.is_repeatable && part.outcome.is(StatusCode::kAborted))

@@ -39,9 +39,6 @@ Status copy_to_all_shards(const FanOut& fan_out) {
 }
 
 Status change(const ClusterView& view, Call& call) {
-  if (view.context.directory.format_version() < redis::kFunctionFormat) {
-    return forward(view, call);  // there are no libraries to delete
-  }
   const FanOut fan_out(&view, &call);
   // An empty record changes nothing. A shard that is down already then leaves the others unchanged.
   ASHLAR_TRY(send_to_all_shards(fan_out, ""));

@@ -1,5 +1,4 @@
-// ASH.VERIFY and ASH.COMPACT for this node's replicas, or on a gateway for all; and ASH.CLUSTER
-// BACKUP without a cut.
+// ASH.VERIFY and ASH.COMPACT for this node's replicas, or on a gateway for all.
 #include "api/database_internals.h"
 #include "cluster/commit/branch_reads.h"
 #include "cluster/front/command_families.h"
@@ -105,7 +104,7 @@ Result<VerifyReport> verify_replicas(const ClusterView& view, const Call& call) 
 Status verify_unique_indexes(const ClusterView& view, const Call& call, VerifyReport* report) {
   constexpr std::size_t kReportedDuplicates = 100;  // of each index
   const auto topology = view.context.directory.topology();
-  if (topology->shards.size() < 2 || topology->format_version < kTransactionFormat) return {};
+  if (topology->shards.size() < 2) return {};
   const auto has_unique = [](const std::shared_ptr<Replica>& replica) {
     const redis::Shard::Lease lease = replica->shard->try_lease();
     return lease &&
@@ -169,34 +168,6 @@ void add_fan_out_maintenance(redis::CommandTable* table) {
   table->handlers_of(ClusterRole::kVerify).coordinator = with_view(run::verify);
   table->handlers_of(ClusterRole::kCompact).coordinator = with_view(run::compact);
   table->handlers_of(ClusterRole::kFlushMemtables).gateway = run::run_on_all_nodes;
-}
-
-void reply_shard_backup(redis::Reply& reply, GroupId group, const SlotRange& slots,
-                        std::string_view node, std::string_view folder, int64_t number) {
-  reply.map(5);
-  reply.bulk("shard");
-  reply.integer(group);
-  reply.bulk("slots");
-  reply.bulk(slots.to_string());
-  reply.bulk("node");
-  reply.bulk(node);
-  reply.bulk("folder");
-  reply.bulk(folder);
-  reply.bulk("number");
-  reply.integer(number);
-}
-
-Status back_up_each_shard(const ClusterView& view, redis::Call& call) {
-  ASHLAR_TRY_ASSIGN(const auto answers,
-                    FanOut(&view, &call).read({SlotRange::all()}, {"ASH.PART", "BACKUP"}));
-  call.reply.array(answers.size());
-  for (const FanOut::Answer& answer : answers) {
-    const std::vector<redis::ReplyValue>& items = answer.reply.items;
-    if (items.size() != 3) return unexpected_reply();
-    reply_shard_backup(call.reply, answer.group, answer.slots, items[0].text, items[1].text,
-                       items[2].number);
-  }
-  return {};
 }
 
 }  // namespace ashlar::cluster

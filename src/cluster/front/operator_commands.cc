@@ -84,21 +84,13 @@ Status probe_nodes(const ClusterView& view, Call& call) {
   return keep_going();
 }
 
-// The meta group's leader makes the check, unless it may run a release that cannot.
+// The meta group's leader makes the check. This node only waits a moment for it to pass.
 Status edit_table_safely(const ClusterView& view, Call& call, SafetyCheck check, NodeId id,
                          Words command) {
   ASHLAR_TRY(probe_nodes(view, call));
-  Status safety;
-  const auto is_safe = [&](const Topology& topology) {
-    safety = check(topology, id);
-    return safety.ok();
-  };
+  const auto is_safe = [&](const Topology& topology) { return check(topology, id).ok(); };
   ASHLAR_TRY(await_topology(view, call, kSafetyWait, is_safe).status());
-  if (view.context.directory.format_version() >= kPlacementFormat) {
-    command.emplace_back("CHECKED");
-  } else {
-    ASHLAR_TRY(safety);
-  }
+  command.emplace_back("CHECKED");
   return edit_table(view, call, command);
 }
 

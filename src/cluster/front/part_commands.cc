@@ -18,7 +18,6 @@
 #include "query/query_calls.h"
 #include "query/query_cursor.h"
 #include "resp/reply_parser.h"
-#include "server/admin/backups.h"
 #include "server/run/client.h"
 
 namespace ashlar::cluster::part_commands {
@@ -270,27 +269,6 @@ Status slot_keys(Call& call) {
   return {};
 }
 
-// Replies with the node's address, the folder and the backup's number.
-Status backup(const ClusterView& view, Call& call) {
-  const redis::Client& client = redis::client_of(call);
-  const redis::ServerState& server = view.context.server;
-  ASHLAR_TRY_ASSIGN(const BackupInfo info, redis::back_up_shard(server, *client.shard));
-  const std::shared_ptr<Replica> replica = view.find(route_of(client).group.value_or(kMetaGroup));
-  const auto topology = view.context.directory.topology();
-  const NodeView* const self = topology->node(view.self());
-  // After a split the backup may name only half of the slots.
-  if (replica == nullptr || self == nullptr ||
-      replica->slots() !=
-          SlotRange{route_of(client).running.first_slot, route_of(client).running.last_slot}) {
-    return redis::try_again("the shard was split or moved");
-  }
-  call.reply.array(3);
-  call.reply.bulk(self->client_address());
-  call.reply.bulk(redis::backup_folder_of(server, *client.shard));
-  call.reply.integer(static_cast<int64_t>(info.number));
-  return {};
-}
-
 // An encoded KeyFilter, and a command that only reads.
 Status visible(const ClusterView& view, Call& call) {
   const redis::KeyFilter filter = redis::KeyFilter::decode(call.args[2]);
@@ -380,8 +358,6 @@ void add_part_commands(redis::CommandTable* table) {
         kNoKeys, run::change, "Internal: updates or deletes chosen documents."},
        {"ash.part|slot", -3, kScan, "@ashlar", kNoKeys, run::slot_keys,
         "Internal: counts or lists the keys of a slot."},
-       {"ash.part|backup", 2, kScan, "@ashlar", kNoKeys, with_view(run::backup),
-        "Internal: backs up the shard."},
        {"ash.part|visible", -4, kScan, "@ashlar", kNoKeys, with_view(run::visible),
         "Internal: runs a read on the keys that a user may see."},
        {"ash.part|trace", -3, kScan | redis::kQuery, "@ashlar", kNoKeys, with_view(run::trace),

@@ -25,16 +25,14 @@ RequestPlan plan_for_client_port(const redis::Command& command, const RequestCon
   return {Way::kCoordinator, coordinator};
 }
 
-RequestPlan plan_gateway_exec(redis::CommandFlags queued, const RequestContext& context) {
+RequestPlan plan_gateway_exec(redis::CommandFlags queued) {
   if ((queued & (kNeedsShards | redis::kWatches)) != 0) return {Way::kTransaction, nullptr, true};
-  return {(queued & redis::kPublishes) != 0 && context.has_transactions ? Way::kWithoutKeys
-                                                                        : Way::kOnNode};
+  return {(queued & redis::kPublishes) != 0 ? Way::kWithoutKeys : Way::kOnNode};
 }
 
 RequestPlan plan_for_gateway(const redis::Command& command, const RequestContext& context) {
   if (context.queued)
-    return command.has(redis::kRunsQueue) ? plan_gateway_exec(*context.queued, context)
-                                          : RequestPlan();
+    return command.has(redis::kRunsQueue) ? plan_gateway_exec(*context.queued) : RequestPlan();
   const redis::Handler* const coordinator = unless_empty(command.in_cluster->coordinator);
   const redis::Handler* const own = unless_empty(command.in_cluster->gateway);
   const bool is_open = context.is_in_transaction;
@@ -48,10 +46,9 @@ RequestPlan plan_for_gateway(const redis::Command& command, const RequestContext
     if (is_fan_out_read(command)) return {Way::kAtCut, coordinator, true};
     return {Way::kTransaction, nullptr, true};
   }
-  const bool waits =
-      command.has(redis::kOwnCommit | redis::kBegins) ||
-      (is_open && command.has(redis::kWriterThread)) ||
-      (own != nullptr && context.has_transactions && !(is_open && command.has(redis::kPublishes)));
+  const bool waits = command.has(redis::kOwnCommit | redis::kBegins) ||
+                     (is_open && command.has(redis::kWriterThread)) ||
+                     (own != nullptr && !(is_open && command.has(redis::kPublishes)));
   return waits ? RequestPlan{Way::kWithoutKeys, own} : RequestPlan();
 }
 

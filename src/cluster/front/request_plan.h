@@ -10,14 +10,13 @@
 
 namespace ashlar::cluster {
 
-// What matters of the session and the cluster.
+// What matters of the session.
 struct RequestContext {
   redis::Port port = redis::Port::kClient;
   // Inside MULTI: the flags of what an EXEC would run, with kWatches after WATCH.
   std::optional<redis::CommandFlags> queued{};
   bool is_in_transaction = false;  // ASH.BEGIN
   bool has_chosen_shard = false;   // ASH.SHARD
-  bool has_transactions = true;    // the format version allows them across shards
 };
 
 struct RequestPlan {

@@ -55,9 +55,7 @@ std::vector<std::string> warnings_of(const Topology& topology) {
     const std::size_t asked = node.profile.replicas;
     if (!node.is_active() || asked == 0 || asked == topology.replicas) continue;
     warnings.push_back("node " + std::to_string(id) + " has --replicas " + std::to_string(asked) +
-                       ", which takes effect " +
-                       (topology.format_version < kPlacementFormat ? "after ASH.UPGRADE RAISE"
-                                                                   : "once all nodes run with it"));
+                       ", which takes effect once all nodes run with it");
   }
   return warnings;
 }

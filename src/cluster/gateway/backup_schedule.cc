@@ -44,7 +44,7 @@ std::vector<redis::ReplyValue> ask_each_node(const ClusterView& view, const Word
   return replies;
 }
 
-// The complete cuts, oldest first. A node of release 0.4.0 refuses to list only sound backups.
+// The complete cuts, oldest first.
 std::vector<uint64_t> complete_cuts(const ClusterView& view, bool must_be_sound) {
   Words command{"ASH.PART", "CUTS"};
   if (must_be_sound) command.emplace_back("SOUND");

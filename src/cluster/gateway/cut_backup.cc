@@ -94,11 +94,22 @@ Result<std::shared_ptr<const Topology>> begin_backups(const ClusterClock& clock,
   }
 }
 
+void reply_shard_backup(redis::Reply& reply, const Topology& topology, const ShardView& shard,
+                        const Response& backup) {
+  reply.map(5);
+  reply.bulk("shard");
+  reply.integer(shard.group);
+  reply.bulk("slots");
+  reply.bulk(shard.shape.slots.to_string());
+  reply.bulk("node");
+  reply.bulk(topology.node(shard.leader)->client_address());
+  reply.bulk("folder");
+  reply.bulk(backup.rows.at(0).key);
+  reply.bulk("number");
+  reply.integer(static_cast<int64_t>(backup.sequence));
+}
+
 Status back_up_at_cut(const ClusterView& view, redis::Call& call, const BackupSchedule& schedule) {
-  if (view.context.directory.format_version() < kTransactionFormat) {
-    return schedule.is_set() ? redis::command_error("ERR scheduled backups need format version 5")
-                             : back_up_each_shard(view, call);
-  }
   Coordinator& coordinator = view.context.coordinator;
   const auto is_cancelled = [&] { return !call.allowance().spend(0).ok(); };
   uint64_t cut = 0;
@@ -118,12 +129,8 @@ Status back_up_at_cut(const ClusterView& view, redis::Call& call, const BackupSc
         std::ranges::any_of(ended.of_shard, [](const auto& each) { return each.second.has_more; });
   }
   call.reply.array(topology->shards.size());
-  for (const ShardView& shard : topology->shards) {
-    const Response& backup = ended.of_shard.at(shard.shape.slots.first);
-    reply_shard_backup(call.reply, shard.group, shard.shape.slots,
-                       topology->node(shard.leader)->client_address(), backup.rows.at(0).key,
-                       static_cast<int64_t>(backup.sequence));
-  }
+  for (const ShardView& shard : topology->shards)
+    reply_shard_backup(call.reply, *topology, shard, ended.of_shard.at(shard.shape.slots.first));
   if (schedule.is_set()) apply_backup_schedule(view, schedule, cut);
   return {};
 }
@@ -240,7 +247,6 @@ std::shared_ptr<ShardBackups::Running> ShardBackups::open(const std::shared_ptr<
   return backup;
 }
 
-// A coordinator of an earlier release does not repeat its first request.
 Response ShardBackups::begin(const std::shared_ptr<Replica>& replica, const Request& request) {
   const std::shared_ptr<Running> backup = open(replica);
   const bool has_cut = request.limit != 0;

@@ -63,7 +63,7 @@ class Gateway::Errand : public std::enable_shared_from_this<Errand> {
   void renew_deadline() { route_.found.deadline_ns = redis::steady_ns() + kRequestTimeoutNs; }
   TransactionCounters& counters() const { return gateway_.view_.context.coordinator.counters; }
   void await_messages();
-  void forward(const ShardView& shard, bool with_details);
+  void forward(const ShardView& shard);
   void add_scripts(ForwardedRequest* request,
                    std::vector<std::shared_ptr<const redis::script_commands::Script>>* kept) const;
   void take_details(NodeId leader, const ReplyDetails& details);

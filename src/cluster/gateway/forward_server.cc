@@ -41,10 +41,9 @@ std::vector<std::string_view> split_at_spaces(std::string_view text) {
 }  // namespace
 
 void ForwardedClient::note_nested(const redis::Call& call) const {
-  redis::append_monitor_line(
-      call.command, call.args, call.database,
-      call.is_in_script ? "lua" : forwarded.details.value_or(RequestDetails()).monitored_as,
-      &redis::client_of(call).monitor_lines);
+  redis::append_monitor_line(call.command, call.args, call.database,
+                             call.is_in_script ? "lua" : forwarded.details.monitored_as,
+                             &redis::client_of(call).monitor_lines);
 }
 
 ForwardServer::ForwardServer(const ClusterView* view, const redis::LoopAccess* loop)
@@ -129,9 +128,8 @@ bool ForwardServer::set_up(ForwardedClient& client) {
   client.protocol = request.protocol;
   client.database = request.database;
   client.wait.memo = request.memo;
-  if (!request.details) return true;
-  route_of(client).lock_timeout_ns = request.details->lock_timeout_ms * 1'000'000;
-  if (!request.details->monitored_as.empty()) client.observer = &client;
+  route_of(client).lock_timeout_ns = request.details.lock_timeout_ms * 1'000'000;
+  if (!request.details.monitored_as.empty()) client.observer = &client;
   return true;
 }
 
@@ -217,12 +215,10 @@ void ForwardServer::pass_on(const Pointer& client) {
 }
 
 void ForwardServer::answer(ForwardedClient& client, ForwardedReply reply) {
-  if (client.forwarded.details) {
-    ReplyDetails& details = reply.details.emplace(client.details);
-    details.lookups = client.lookups;
-    details.nested_errors = std::move(client.nested_errors);
-    details.monitor_lines = client.monitor_lines;
-  }
+  ReplyDetails& details = reply.details.emplace(client.details);
+  details.lookups = client.lookups;
+  details.nested_errors = std::move(client.nested_errors);
+  details.monitor_lines = client.monitor_lines;
   client.caller.send(CallHub::Frame::kReply, encode_fields(reply));
   clients_.erase(client.id);
 }

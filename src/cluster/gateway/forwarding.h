@@ -18,7 +18,6 @@ struct ForwardedScript {
   bool has_no_writes_flag = false;
 };
 
-// From kCommandCallProtocol on. The reply has details if the request has.
 struct RequestDetails {
   uint64_t lock_timeout_ms = 0;
   std::string_view monitored_as{};  // the client's address, while its gateway has monitors
@@ -48,7 +47,7 @@ struct ForwardedRequest {
   std::vector<ForwardedScript> scripts;
   bool is_queue = false;  // the commands run as those of an EXEC
   std::vector<std::vector<std::string_view>> commands;
-  std::optional<RequestDetails> details;
+  RequestDetails details;
 };
 
 struct ForwardedReply {
@@ -67,7 +66,7 @@ struct ForwardedReply {
   std::vector<int> slots{};
   bool uses_whole_shard = false;
   bool spans_shards = false;
-  std::optional<ReplyDetails> details{};
+  std::optional<ReplyDetails> details{};  // of every kind but kWaits
 };
 
 template <>

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cluster/gateway/errand.h"
+#include "types/format_record.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -23,19 +24,26 @@ std::string describe_rules(const redis::User& user) {
   return text;
 }
 
+// False for PUBLISH, CLIENT LIST and the like, which only ask the nodes.
+bool uses_shards(const RequestPlan& plan, const Unit& unit) {
+  constexpr redis::CommandFlags kOnShards =
+      redis::kRead | redis::kWrite | redis::kWholeShard | redis::kBegins | redis::kOwnCommit;
+  return plan.way != RequestPlan::Way::kWithoutKeys || (unit.flags & kOnShards) != 0;
+}
+
 }  // namespace
 
 void Gateway::Errand::attempt() {
   if (hub_.is_stopped()) return;
   if (is_waiting_ && id_.attempt == 0 && !is_still_permitted()) return fail(refusal_);
   const auto known = topology();
-  if (known->format_version < kTransactionFormat) {
+  const RequestPlan& plan = route_.plan;
+  if (known->format_version < kTransactionFormat && uses_shards(plan, unit_)) {
     const NodeView* const self = known->node(gateway_.view_.self());
     if (self == nullptr || !self->is_listed) return retry();  // the version is not known yet
-    return fail(redis::command_error(
-        "ERR the gateway needs format version 5; upgrade all servers, then run ASH.UPGRADE RAISE"));
+    return fail(
+        redis::command_error("ERR " + redis::format_refusal("the gateway", kTransactionFormat)));
   }
-  const RequestPlan& plan = route_.plan;
   const ShardView* const shard = plan.may_forward ? unit_.only_shard(*known) : nullptr;
   // It waits for leaders here, without a thread. SCAN needs one shard at a time.
   const bool needs_leaders =
@@ -48,7 +56,7 @@ void Gateway::Errand::attempt() {
   const bool may_publish =
       (unit_.flags & (redis::kPublishes | redis::kScript | redis::kOwnCommit)) != 0;
   if (may_publish && route_.publisher != 0 && route_.publisher != runner) return await_messages();
-  if (shard != nullptr) return forward(*shard, known->speaks(runner, kCommandCallProtocol));
+  if (shard != nullptr) return forward(*shard);
   const bool pops = plan.way == RequestPlan::Way::kTransaction &&
                     unit_.kind == Unit::Kind::kCommand && unit_.writes() &&
                     (unit_.flags & redis::kBlocking) != 0;
@@ -86,7 +94,7 @@ void Gateway::Errand::add_scripts(ForwardedRequest* request,
   });
 }
 
-void Gateway::Errand::forward(const ShardView& shard, bool with_details) {
+void Gateway::Errand::forward(const ShardView& shard) {
   const redis::Client& client = *client_;
   const std::string user = client.is_restricted ? describe_rules(*client.user) : std::string();
   ForwardedRequest request;
@@ -110,11 +118,8 @@ void Gateway::Errand::forward(const ShardView& shard, bool with_details) {
   std::vector<std::shared_ptr<const scripts::Script>> kept;
   if ((unit_.flags & redis::kScript) != 0) add_scripts(&request, &kept);
   counters().forwarded.fetch_add(1, std::memory_order_relaxed);
-  if (with_details) {
-    request.details = {time_left_ns() / 1'000'000, server_.hooks->has_monitors()
-                                                       ? std::string_view(client.record->address)
-                                                       : ""};
-  }
+  request.details.lock_timeout_ms = time_left_ns() / 1'000'000;
+  if (server_.hooks->has_monitors()) request.details.monitored_as = client.record->address;
   // The leader ends a wait for locks by itself, and a running command may take any time.
   const auto still_leads = [this, group = shard.group, leader = shard.leader] {
     const auto known = topology();

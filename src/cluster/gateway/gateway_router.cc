@@ -15,11 +15,10 @@ namespace {
 using redis::Client;
 using redis::Command;
 
-RequestContext context_of(const Client& client, uint64_t format_version) {
+RequestContext context_of(const Client& client) {
   RequestContext context{.port = client.route.port,
                          .is_in_transaction = client.transaction != nullptr,
-                         .has_chosen_shard = route_of(client).group.has_value(),
-                         .has_transactions = format_version >= kTransactionFormat};
+                         .has_chosen_shard = route_of(client).group.has_value()};
   if (!client.is_in_multi()) return context;
   const redis::CommandFlags watches =
       client.watches.empty() ? redis::CommandFlags{0} : redis::kWatches;
@@ -165,8 +164,8 @@ Result<bool> GatewayRouter::route(Client& client, redis::Venue& venue) {
 Result<bool> GatewayRouter::follow_plan(Client& client, redis::Venue& venue) {
   RequestPlan& plan = route_of(client).plan;
   const redis::Request& request = client.request();
-  ASHLAR_TRY_ASSIGN(plan, plan_request(*request.command, client.arguments_of(request),
-                                       context_of(client, format_version())));
+  ASHLAR_TRY_ASSIGN(
+      plan, plan_request(*request.command, client.arguments_of(request), context_of(client)));
   if (client.route.is_forwarded()) return route_forwarded(client, venue);
   if (route_of(client).found.spans_shards)
     plan = {RequestPlan::Way::kTransaction};  // see send_to_all_shards()

@@ -35,8 +35,7 @@ class GatewayRouter final : public SlotRouter {
       const redis::Client& client, const redis::OpenTransaction& options) override {
     return gateway_.runner().begin(client, options);
   }
-  Result<std::optional<std::vector<std::string>>> find_matches(
-      const redis::Call& call) const override {
+  Result<std::vector<std::string>> find_matches(const redis::Call& call) const override {
     return find_matches_on_shards(call);
   }
 

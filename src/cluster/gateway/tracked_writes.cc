@@ -15,18 +15,12 @@ class TrackedWrites final : public CommitObserver {
     expected_.clear();
     others_.clear();
     deletes_range_ = false;
-    const auto topology = view_.context.directory.topology();
-    // A leader of an earlier release may add another client's write of the key to the commit.
-    const bool commits_alone = std::ranges::all_of(topology->nodes, [&](const auto& node) {
-      return !node.second.is_alive || topology->speaks(node.first, kCommandCallProtocol);
-    });
     for (const WriteSet::Write& write : writes.journal()) {
       if (write.kind == EntryKind::kDeleteRange) {
         deletes_range_ = deletes_range_ || redis::covers_client_keys(write.key, write.value);
       } else if (const auto key = redis::key_of_stored(write.key);
                  key && writes.find(write.key) == &write) {
-        const bool is_expected =
-            commits_alone && view_.context.server.router->has_copy_of(key->name);
+        const bool is_expected = view_.context.server.router->has_copy_of(key->name);
         is_expected ? expected_.push_back({key->name, writer_id_}) : others_.push_back({key->name});
       }
     }

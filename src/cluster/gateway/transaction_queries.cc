@@ -8,19 +8,14 @@
 namespace ashlar::cluster {
 namespace {
 
-// False if the shards cannot run the query, because a node of an older release would need an
-// overlay.
-Result<bool> query_shards(const redis::Call& call, std::string_view prefix,
-                          const std::function<Status()>& query) {
+Status query_shards(const redis::Call& call, std::string_view prefix,
+                    const std::function<Status()>& query) {
   SpanBackend& backend = *route_of(call).running.backend;
   ShardAccess& access = backend.access();
   ASHLAR_TRY_ASSIGN(const Cut* const pinned, access.cut_for_query(prefix));
   Cut cut = *pinned;
   for (auto& [shard, operations] : backend.operations_under(prefix)) {
-    if (!cut.snapshots.contains(shard)) continue;
-    if (!cut.topology->speaks(cut.snapshots.at(shard)->target.node, kCommandCallProtocol))
-      return false;
-    cut.overlays[shard].operations = std::move(operations);
+    if (cut.snapshots.contains(shard)) cut.overlays[shard].operations = std::move(operations);
   }
   QueryReads reads;
   if (access.records_reads()) cut.reads = &reads;
@@ -28,10 +23,9 @@ Result<bool> query_shards(const redis::Call& call, std::string_view prefix,
   const Status status = query();
   ASHLAR_TRY(access.note_query(prefix, &reads));
   const redis::ErrorKind kind = redis::kind_of(status);
-  ASHLAR_TRY(redis::is_retryable(kind) || kind == redis::ErrorKind::kTransactionAborted
-                 ? access.note_loss()
-                 : status);
-  return true;
+  return redis::is_retryable(kind) || kind == redis::ErrorKind::kTransactionAborted
+             ? access.note_loss()
+             : status;
 }
 
 // A range in a writing ASH.BEGIN reads through the backend, which notes how far it has got. A count
@@ -49,10 +43,8 @@ bool suits_shards(const redis::Call& call) {
 
 Status run_transaction_query(const redis::Handler& own, redis::Call& call) {
   if (call.store.is_local() || !suits_shards(call)) return own(call);
-  ASHLAR_TRY_ASSIGN(const bool has_run,
-                    query_shards(call, call.command.keys[0].find_prefix(call.args).value_or(""),
-                                 [&] { return call.command.in_cluster->coordinator(call); }));
-  return has_run ? Status() : own(call);
+  return query_shards(call, call.command.keys[0].find_prefix(call.args).value_or(""),
+                      [&] { return call.command.in_cluster->coordinator(call); });
 }
 
 }  // namespace
@@ -64,13 +56,13 @@ void add_transaction_queries(redis::CommandTable* table) {
     table->handlers_of(role).wrapper = run_transaction_query;
 }
 
-Result<std::optional<std::vector<std::string>>> find_matches_on_shards(const redis::Call& call) {
-  std::optional<std::vector<std::string>> names;
+Result<std::vector<std::string>> find_matches_on_shards(const redis::Call& call) {
+  std::vector<std::string> names;
   const auto choose = [&]() -> Status {
     ASHLAR_TRY_ASSIGN(names, choose_matches(view_of(call), call));
     return {};
   };
-  ASHLAR_TRY(query_shards(call, call.args[1], choose).status());
+  ASHLAR_TRY(query_shards(call, call.args[1], choose));
   return names;
 }
 

@@ -2,7 +2,6 @@
 // transaction's writes as an overlay.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,6 +13,6 @@ namespace ashlar::cluster {
 void add_transaction_queries(redis::CommandTable* table);
 
 // As NestedGuard::find_matches().
-Result<std::optional<std::vector<std::string>>> find_matches_on_shards(const redis::Call& call);
+Result<std::vector<std::string>> find_matches_on_shards(const redis::Call& call);
 
 }  // namespace ashlar::cluster

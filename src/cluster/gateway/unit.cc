@@ -204,9 +204,7 @@ const ShardView* Unit::only_shard(const Topology& topology) const {
   const bool has_all = slots.covers_shard ? own == SlotRange::all()
                                           : own.contains(static_cast<int>(slots.ids.front())) &&
                                                 own.contains(static_cast<int>(slots.ids.back()));
-  const bool is_too_old =
-      (flags & redis::kRecent) != 0 && !topology.speaks(shard->leader, kRecentCommandsProtocol);
-  return has_all && !is_too_old ? shard : nullptr;
+  return has_all ? shard : nullptr;
 }
 
 }  // namespace ashlar::cluster

@@ -428,11 +428,8 @@ Result<std::unique_ptr<CutAccess>> UnitRunner::open_access(
   const bool needs_barrier =
       options.has_feed || (!options.is_serializable && !options.is_read_only);
   const auto topology = coordinator_.topology();
-  const auto can_peek = [&](const ShardView& shard) {
-    return shard.leader == 0 || topology->speaks(shard.leader, kCommandCallProtocol);
-  };
   if (options.is_deferred && !needs_barrier && !options.has_immediate_uniqueness &&
-      topology->is_complete() && std::ranges::all_of(topology->shards, can_peek)) {
+      topology->is_complete()) {
     return std::unique_ptr<CutAccess>(std::make_unique<DeferredAccess>(
         DeferredAccess::Parts{coordinator_, view_.cuts, is_stopping_, view_.context.clock.now_ms(),
                               options.is_read_only},

@@ -80,7 +80,7 @@ bool AppendStream::send_next() {
     load();
     return false;
   }
-  if (!parts_.flow.needs_parts(first->data.size())) return send_entries();
+  if (!PeerFlow::needs_parts(first->data.size())) return send_entries();
   parcel_ = {uint64_t{parts_.envelope.group} + 1, encode(begin_message()), *first};
   return send_part();
 }

@@ -52,8 +52,8 @@ NodeId Contacts::find_unreached(const Topology& topology, NodeId self) const {
 
 bool Contacts::tick(const Topology& topology, NodeId self) {
   std::erase_if(lists_, [&](const auto& each) {
-    return !topology.speaks(each.first, kCommandCallProtocol) ||
-           !topology.node(each.first)->is_alive;
+    const NodeView* const node = topology.node(each.first);
+    return node == nullptr || !node->is_alive;
   });
   const NodeId unreached = ASHLAR_MUTANT("cut-link-unnoticed") ? 0 : find_unreached(topology, self);
   broken_ticks_ = unreached == 0 ? 0 : std::min(broken_ticks_ + 1, kBrokenLinkTicks);

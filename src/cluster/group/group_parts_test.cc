@@ -94,9 +94,7 @@ TEST(MemoryShares, TheReplicasOfANodeShareAllOfIt) {
 class BufferedLink final : public GroupDriver {
  public:
   BufferedLink(uint64_t ns_per_byte, uint64_t round_trip_ms)
-      : ns_per_byte_(ns_per_byte), round_trip_ns_(round_trip_ms * kOneMsInNs) {
-    flow.set_controlled(true);
-  }
+      : ns_per_byte_(ns_per_byte), round_trip_ns_(round_trip_ms * kOneMsInNs) {}
 
   void run_for(uint64_t milliseconds) {
     for (; milliseconds > 0; --milliseconds, now_ns_ += kOneMsInNs) {

@@ -26,7 +26,7 @@ class PeerFlow::Publications final : public Source {
     if (queue_.empty()) return false;
     Parcel& first = queue_.front();
     const std::size_t size = first.body.data.size();
-    if (!flow_.needs_parts(size)) {
+    if (!needs_parts(size)) {
       flow_.send(replication::Type::kPublish, first.body.data);
     } else if (flow_.send_part(&first) && first.done_bytes < size) {
       return true;
@@ -83,7 +83,7 @@ std::shared_ptr<void> PeerFlow::reserve_memory(const std::shared_ptr<Source>& so
 }
 
 bool PeerFlow::has_room() {
-  return !is_controlled_ || window_.bytes_under_way() < FlowWindow::kMinimumBytes ||
+  return window_.bytes_under_way() < FlowWindow::kMinimumBytes ||
          window_.has_room(driver_.now_ns());
 }
 
@@ -105,15 +105,13 @@ bool PeerFlow::send_part(Parcel* parcel) {
   }
   const std::string_view data =
       parcel->body.data.substr(parcel->done_bytes, window_.part_bytes(driver_.now_ns()));
-  if (!is_controlled_ || !driver_.send(node_, replication::Type::kPart, {header, data}))
-    return false;
+  if (!driver_.send(node_, replication::Type::kPart, {header, data})) return false;
   parcel->done_bytes += data.size();
   count(data.size());
   return true;
 }
 
 void PeerFlow::count(std::size_t bytes) {
-  if (!is_controlled_) return;
   window_.note_sent(bytes);
   if (window_.sent_bytes() - marked_bytes_ >= FlowWindow::kMinimumPartBytes) send_mark();
 }
@@ -138,7 +136,7 @@ void PeerFlow::take_echo(std::string_view payload) {
 
 // A mark or its echo may have been lost. On an idle link, the mark measures the round trip.
 void PeerFlow::tick() {
-  if (is_controlled_ && window_.bytes_under_way() > 0) send_mark();
+  if (window_.bytes_under_way() > 0) send_mark();
 }
 
 std::optional<Parcel> ParcelAssembler::add(std::string_view payload) {

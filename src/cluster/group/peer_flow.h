@@ -4,7 +4,7 @@
 //   kMark   the bytes sent so far, and the sender's time if the link was idle, or 0
 //   kEcho   the payload of a kMark
 //
-// Numbers are varints. Releases that know only kBaselineFormat get none of these packets.
+// Numbers are varints.
 #pragma once
 
 #include <cstdint>
@@ -54,8 +54,6 @@ class PeerFlow {
   PeerFlow(GroupDriver* driver, NodeId node, uint64_t nonce);
   ~PeerFlow();
 
-  // Whether the peer knows the packets above. If not, everything is sent whole and at once.
-  void set_controlled(bool is_controlled) { is_controlled_ = is_controlled; }
   void schedule(const std::shared_ptr<Source>& source);
   // Queues the data as a kPublish packet, unless the peer is far behind.
   void publish(const raft::LogEntry& publication);
@@ -65,7 +63,7 @@ class PeerFlow {
   void tick();
 
   // --- For sources. A result of false means that the packet was dropped. ---
-  bool needs_parts(std::size_t bytes) const { return is_controlled_ && bytes > kPartBytes; }
+  static bool needs_parts(std::size_t bytes) { return bytes > kPartBytes; }
   bool send(replication::Type type, std::string_view payload);
   bool send_part(Parcel* parcel);
   // One source at a time may have a large entry in memory for this peer, while it keeps the result.
@@ -82,7 +80,6 @@ class PeerFlow {
   GroupDriver& driver_;
   const NodeId node_;
   const std::shared_ptr<Publications> publications_;
-  bool is_controlled_ = false;
   uint64_t last_transfer_;
   std::deque<std::weak_ptr<Source>> sources_;
   std::weak_ptr<void> reservation_;

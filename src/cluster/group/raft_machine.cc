@@ -14,10 +14,6 @@ constexpr uint64_t kThrottledLogBacklog = uint64_t{8} << 20;
 constexpr uint64_t kMaximumLogBacklog = uint64_t{80} << 20;
 constexpr std::string_view kSlowDisk = "its disk is slow";
 
-bool knows_flow_control(const NodeView* node) {
-  return node != nullptr && node->versions && node->versions->newest_format > kBaselineFormat;
-}
-
 // Handing over helps only while most disks are fast. Nodes with lower ids go first.
 bool may_plead_slow_disk(const Topology& topology, NodeId self) {
   std::size_t alive = 0;
@@ -42,9 +38,7 @@ RaftMachine::RaftMachine(const GroupContext& context, const raft::BridgeLibrary&
 
 RaftMachine::PeerState& RaftMachine::peer(NodeId node) {
   if (const auto known = peers_.find(node); known != peers_.end()) return known->second;
-  PeerState& added = peers_.try_emplace(node, &driver_, node, context_.env.random()).first->second;
-  added.flow.set_controlled(knows_flow_control(context_.directory.topology()->node(node)));
-  return added;
+  return peers_.try_emplace(node, &driver_, node, context_.env.random()).first->second;
 }
 
 std::vector<NodeId> RaftMachine::other_nodes() const {
@@ -182,7 +176,6 @@ void RaftMachine::tick() {
   }
   judge_node();
   for (auto& [node, state] : peers_) {
-    state.flow.set_controlled(knows_flow_control(topology->node(node)));
     state.flow.tick();
     state.assembler.tick();
   }
@@ -287,8 +280,7 @@ void RaftMachine::send_report() {
   const std::string contacts = contacts_.encode_own(*topology, context_.identity.node);
   for (const NodeId node : other_nodes()) {
     driver_.send(node, replication::Type::kReport, {payload});
-    if (topology->speaks(node, kCommandCallProtocol))
-      driver_.send(node, replication::Type::kContacts, {contacts});
+    driver_.send(node, replication::Type::kContacts, {contacts});
   }
   context_.directory.take_report(context_.identity.node, std::move(report));
 }

@@ -30,7 +30,7 @@ class CallHub {
     kCancel,       // from the caller, about a call
     kProgress,     // from the callee
     kReply,        // ends the call
-    kCommand,      // a call, from kCommandCallProtocol on
+    kCommand,      // a call
   };
   // kProgress may come any number of times before one of the others.
   enum class Event : unsigned char { kProgress, kReply, kNotSent, kNoAnswer };

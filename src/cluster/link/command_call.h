@@ -20,7 +20,7 @@ struct Overlay {
 };
 
 struct CommandCall {
-  // What ASH.SHARD would choose.
+  // Where it runs.
   bool has_group = false;
   GroupId group = 0;
   SlotRange slots{};

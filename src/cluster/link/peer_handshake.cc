@@ -4,6 +4,7 @@
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
 
+#include <array>
 #include <utility>
 
 #include "base/printable.h"
@@ -20,6 +21,8 @@ constexpr std::size_t kNonceBytes = 16;
 // Before the secret is proved.
 constexpr std::size_t kLargestHelloBytes = 4096;
 constexpr std::string_view kClusterProtocol = "cluster=1,";
+// Releases before 0.7.0 send no name. Their greetings end with an index into this list, or sooner.
+constexpr std::array<std::string_view, 4> kUnnamedReleases = {"", "0.4.0", "0.5.0", "0.6.0"};
 
 Result<std::string> new_nonce() {
   unsigned char bytes[kNonceBytes];
@@ -60,6 +63,8 @@ std::string Hello::encode() const {
   append_varint(&bytes, newest_format);
   append_varint(&bytes, meta_index);
   profile.append_to(&bytes);
+  append_varint(&bytes, kUnnamedReleases.size() - 1);
+  append_prefixed(&bytes, release);
   return bytes;
 }
 
@@ -74,11 +79,6 @@ Result<Hello> Hello::decode(std::string_view bytes) {
   const uint64_t to = in.varint();
   hello.address = read_address(&in);
   hello.argument = in.prefixed();
-  if (in.left() > 0) {
-    hello.newest_format = in.varint();
-    hello.meta_index = in.varint();
-  }
-  if (in.left() > 0) hello.profile = NodeProfile::read(&in);
   if (!in.ok() || purpose > static_cast<uint64_t>(Purpose::kCalls) ||
       (from | to) > raft::kLargestNodeId) {
     return replication::malformed("greeting");
@@ -86,6 +86,15 @@ Result<Hello> Hello::decode(std::string_view bytes) {
   hello.purpose = static_cast<Purpose>(purpose);
   hello.from = static_cast<NodeId>(from);
   hello.to = static_cast<NodeId>(to);
+  hello.newest_format = in.varint();
+  hello.meta_index = in.varint();
+  hello.profile = NodeProfile::read(&in);
+  const uint64_t unnamed = in.varint();
+  if (in.ok() && in.left() > 0) {
+    hello.release = in.prefixed();
+  } else if (in.ok() && unnamed < kUnnamedReleases.size()) {
+    hello.release = kUnnamedReleases[unnamed];
+  }
   return hello;
 }
 

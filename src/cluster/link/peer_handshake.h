@@ -27,12 +27,13 @@ enum class Purpose : unsigned char {
   kJoin,      // the caller wants a node id
   kRaft,      // the caller's Raft messages, reports and published messages follow
   kSnapshot,  // a checkpoint follows
-  kClient,    // commands of the Redis protocol follow; see older_nodes.h
+  kRetired,   // refused; release 0.6.0 asks for it until it has heard from the callee
   kCalls,     // the frames of call_hub.h follow
 };
 
 struct Hello {
   std::string encode() const;
+  // Also reads enough of the greeting of a release that is refused, so that it can be named.
   static Result<Hello> decode(std::string_view bytes);
   void set_versions(const replication::Versions& versions);
   // kInvalidArgument if the caller speaks another protocol.
@@ -46,10 +47,10 @@ struct Hello {
   std::string argument{};
   std::string nonce{};  // filled in by Peer::call()
   std::string compatibility{};
-  // Releases that know only kBaselineFormat neither send nor read these.
   uint64_t newest_format = kBaselineFormat;
   uint64_t meta_index = 0;  // the last entry of the meta group that the caller has applied
   NodeProfile profile{};
+  std::string release{};  // the caller's; empty if it is too old to tell
 };
 
 // A connection between two nodes.

@@ -3,6 +3,7 @@
 #include <numeric>
 
 #include "base/try.h"
+#include "client/connection.h"
 #include "cluster/link/request_pool.h"
 #include "commands/core/errors.h"
 #include "server/state/client_registry.h"
@@ -112,21 +113,19 @@ void ShardClient::send(const std::shared_ptr<Round>& round, std::size_t place,
   if (!found.ok()) return round->take(place, {.unsent = found.status()});
   const NodeId node = *found;
   const CallOptions& options = call.options;
-  CommandCall command{call.group.has_value(),   call.group.value_or(0), options.slots,
-                      options.database,         options.snapshot,       timeout_ns / 1'000'000,
-                      options.most_reply_bytes, call.command,           options.overlay};
+  const CommandCall command{
+      call.group.has_value(),   call.group.value_or(0), options.slots,
+      options.database,         options.snapshot,       timeout_ns / 1'000'000,
+      options.most_reply_bytes, call.command,           options.overlay};
   CallHub& hub = hub_for_(node);
-  const uint64_t protocol =
-      directory_.topology()->speaks(node, kCommandCallProtocol) ? kCommandCallProtocol : 0;
-  const auto may_go_on = [this, &hub, round, node, protocol] {
+  const auto may_go_on = [this, &hub, round, node] {
     const auto topology = directory_.topology();
-    return !round->is_cancelled && !hub.is_stopped() && topology->speaks(node, protocol) &&
-           topology->node(node)->is_alive;
+    const NodeView* const callee = topology->node(node);
+    return !round->is_cancelled && !hub.is_stopped() && callee != nullptr && callee->is_alive;
   };
   const auto listener = [round, place](CallHub::Event event, std::string_view payload) {
     if (event != CallHub::Event::kProgress) round->take(place, {event, std::string(payload)});
   };
-  if (protocol == 0) return older_.call(node, std::move(command), may_go_on, listener);
   hub.post([&hub, node, payload = encode_fields(command), may_go_on, listener] {
     hub.call(node, CallHub::Frame::kCommand, payload, {kCallCheckNs, may_go_on}, listener);
   });

@@ -8,8 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "cluster/link/older_nodes.h"
+#include "cluster/link/call_hub.h"
+#include "cluster/link/command_call.h"
 #include "cluster/link/signal.h"
+#include "resp/reply_parser.h"
 
 namespace ashlar::cluster {
 
@@ -50,9 +52,8 @@ class ShardClient {
  public:
   using Reply = Result<redis::ReplyValue>;
 
-  ShardClient(std::function<CallHub&(NodeId)> hub_for, Dialer* dialer, const Directory* directory,
-              TimerThread* timers)
-      : hub_for_(std::move(hub_for)), directory_(*directory), older_(dialer, directory, timers) {}
+  ShardClient(std::function<CallHub&(NodeId)> hub_for, const Directory* directory)
+      : hub_for_(std::move(hub_for)), directory_(*directory) {}
 
   // Sends all at once. They share the `keep_going` of the first. The caller has `held_bytes` in
   // use.
@@ -73,7 +74,6 @@ class ShardClient {
   const Directory& directory_;
   const std::shared_ptr<std::atomic<std::size_t>> waiting_bytes_ =
       std::make_shared<std::atomic<std::size_t>>(0);
-  OlderNodes older_;
 };
 
 }  // namespace ashlar::cluster

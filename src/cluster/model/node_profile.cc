@@ -11,7 +11,6 @@ void NodeProfile::append_to(std::string* out) const {
   append_varint(out, announced.port);
   append_varint(out, replicas);
   append_varint(out, gateway_port);
-  append_varint(out, protocol);
 }
 
 NodeProfile NodeProfile::read(ByteReader* in) {
@@ -20,8 +19,7 @@ NodeProfile NodeProfile::read(ByteReader* in) {
   profile.announced = net::Address::make(in->prefixed(), "1").value_or(net::Address());
   profile.announced.port = static_cast<uint16_t>(in->varint());
   if (const uint64_t count = in->varint(); is_replica_count(count)) profile.replicas = count;
-  if (in->left() > 0) profile.gateway_port = static_cast<uint16_t>(in->varint());
-  if (in->left() > 0) profile.protocol = in->varint();
+  profile.gateway_port = static_cast<uint16_t>(in->varint());
   return profile;
 }
 

@@ -52,11 +52,6 @@ bool Topology::has_all_leaders() const {
   return is_complete() && std::ranges::count(shards, NodeId{0}, &ShardView::leader) == 0;
 }
 
-bool Topology::speaks(NodeId id, uint64_t protocol) const {
-  const NodeView* const known = node(id);
-  return known != nullptr && known->profile.protocol >= protocol;
-}
-
 std::vector<const ShardView*> Topology::groups() const {
   std::vector<const ShardView*> all;
   all.reserve(shards.size() + 1);

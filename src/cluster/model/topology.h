@@ -62,8 +62,6 @@ struct Topology {
   bool is_complete() const;
   // Whether they also have a leader each.
   bool has_all_leaders() const;
-  // False for an unknown node.
-  bool speaks(NodeId id, uint64_t protocol) const;
   // The shards, and then the meta group.
   std::vector<const ShardView*> groups() const;
 

@@ -41,7 +41,6 @@ class SealedCut {
     const uint64_t timeout_ns = deadline_ns - std::min(deadline_ns, begun_ns);
     ShardCalls calls;
     for (const ShardView& shard : cut->topology->shards) {
-      if (!cut->topology->speaks(shard.leader, kCommandCallProtocol)) return Outcome::kBusy;
       calls.emplace_back(Target::leader_of(shard),
                          Request{.verb = Verb::kMark, .limit = limit_ms, .timeout_ns = timeout_ns});
     }

@@ -21,7 +21,8 @@ Result<std::unique_ptr<Span>> raise_barrier(Patience& patience, int slot = -1);
 //         that the shard has applied nothing since, and has no other leader. So the snapshots are
 //         the states of all shards at the moment when the seals were sent.
 // [CUT-2] A prepared branch counts exactly if its decision is in home's snapshot.
-// [CUT-3] That needs [2PC-8]. While a transaction of an older release runs, the barrier is used.
+// [CUT-3] That needs [2PC-8], which a coordinator promises by sending LockDetails. A lock without
+//         them is refused as lost. Release 0.6.0 omits them until it has heard from the node.
 //
 // Threads: any that may wait.
 class Cuts {

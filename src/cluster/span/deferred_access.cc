@@ -46,8 +46,7 @@ Result<ByShard<Response>> DeferredAccess::peek(ByShard<Request> requests) {
     ShardCalls calls;
     for (auto& [shard, request] : requests) {
       const ShardView* const view = present->of_slot(shard);
-      if (view == nullptr || view->shape.slots != topology().of_slot(shard)->shape.slots ||
-          (view->leader != 0 && !present->speaks(view->leader, kCommandCallProtocol)))
+      if (view == nullptr || view->shape.slots != topology().of_slot(shard)->shape.slots)
         return Status::conflict("a shard was split or moved; run the transaction again");
       request.verb = Verb::kPeek;
       request.may_wait = true;

@@ -8,6 +8,7 @@
 
 #include "commands/core/effects.h"
 #include "commands/core/session.h"
+#include "types/format_record.h"
 
 namespace ashlar::redis {
 namespace {
@@ -28,9 +29,7 @@ Status check_format_version(const Call& call) {
   if (cluster != nullptr && cluster->format_version() >= needed) return {};
   ASHLAR_TRY_ASSIGN(const bool has_version, call.store.try_format(needed));
   if (has_version) return {};
-  return command_error("ERR '" + std::string(call.command.name) + "' needs format version " +
-                       std::to_string(needed) +
-                       "; upgrade all servers, then run ASH.UPGRADE RAISE");
+  return command_error("ERR " + format_refusal("'" + std::string(call.command.name) + "'", needed));
 }
 
 [[gnu::always_inline]] inline Status run_handler(Call& call) {

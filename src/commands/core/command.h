@@ -93,7 +93,6 @@ enum CommandFlag : CommandFlags {
   kBegins = 1ULL << 40,        // opens a transaction, for which a gateway needs all shards
 
   kKeepsCachingChoice = 1ULL << 46,  // a CLIENT CACHING before it applies to the next command
-  kRecent = 1ULL << 47,              // a gateway does not forward it to a node of release 0.5.0
 };
 
 // Where a cluster client should send a command, and how it should merge the replies: Redis's tips

@@ -111,8 +111,8 @@ class NestedGuard {
   virtual Status check_nested(Session& session, const Command& command,
                               std::span<const std::string_view> arguments) const = 0;
   // For an ASH.UPDATE or ASH.DELETE whose Store has a backend: the keys that it has to change,
-  // found with the shards' indexes. Nullopt if the command has to scan.
-  virtual Result<std::optional<std::vector<std::string>>> find_matches(const Call& call) const = 0;
+  // found with the shards' indexes.
+  virtual Result<std::vector<std::string>> find_matches(const Call& call) const = 0;
 };
 
 // Applies the rules of a session's user where a handler has to ask for them.

@@ -94,7 +94,7 @@ Status patch(const CommandTable* table, Call& call) {
 }  // namespace
 
 std::vector<CommandSpec> patch_specs(const CommandTable* table) {
-  return {{"ash.patch", -3, kWrite | kRecent, "@ashlar", key_at(1, use::kReadUpdate),
+  return {{"ash.patch", -3, kWrite, "@ashlar", key_at(1, use::kReadUpdate),
            std::bind_front(patch, table),
            "Changes one document with update operators or a merge patch."}};
 }

@@ -113,13 +113,13 @@ Result<std::vector<std::string>> find_matching_keys(const Call& call, Query& que
   if (!call.store.is_local()) {
     ASHLAR_TRY_ASSIGN(auto chosen, call.session.guard->find_matches(call));
     // If a shard's clock lags, its choice may have expired here, and the scan below has to choose.
-    bool is_usable = chosen.has_value();
-    if (is_usable && query.wants_document && !chosen->empty()) {
+    bool is_usable = true;
+    if (query.wants_document && !chosen.empty()) {
       Object first;
-      ASHLAR_TRY(call.store.load({0, chosen->front()}, &first));
+      ASHLAR_TRY(call.store.load({0, chosen.front()}, &first));
       is_usable = first.exists();
     }
-    if (is_usable) return std::move(*chosen);
+    if (is_usable) return chosen;
   }
   query.query.keys_only = true;
   const FilteredReads filtered(call.store.transaction(), query.filter);

@@ -9,13 +9,13 @@
 #include <utility>
 
 #include "api/database_internals.h"
-#include "base/format_version.h"
 #include "commands/core/call.h"
 #include "commands/core/session.h"
 #include "commands/data/query_clauses.h"
 #include "commands/data/query_commands.h"
 #include "commands/data/query_steps.h"
 #include "query/argument_warnings.h"
+#include "types/format_record.h"
 
 namespace ashlar::redis::query_commands {
 namespace {
@@ -144,10 +144,10 @@ Result<Clauses> index_clauses(const Call& call) {
   ASHLAR_TRY_ASSIGN(Clauses clauses, parse_clauses(call.args.subspan(3), syntax));
   if (creates && clauses.index.fields.empty()) return usage_error(syntax, "FIELD is missing");
   const NestedGuard* const cluster = call.session.guard;
-  if (clauses.index.unique && cluster != nullptr && cluster->format_version() <= kBaselineFormat) {
-    return command_error(
-        "ERR a cluster has no unique indexes before format version 5; upgrade all servers, then "
-        "run ASH.UPGRADE RAISE");
+  constexpr uint64_t kClusterUniquenessFormat = 5;
+  if (clauses.index.unique && cluster != nullptr &&
+      cluster->format_version() < kClusterUniquenessFormat) {
+    return command_error("ERR " + format_refusal("a unique index", kClusterUniquenessFormat));
   }
   return clauses;
 }

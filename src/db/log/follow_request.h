@@ -4,7 +4,7 @@
 namespace ashlar {
 
 // An empty file. A writer that finds it at opening, or at a later write, begins the history, as for
-// a change feed. Releases up to 0.3.0 ignore it.
+// a change feed.
 inline constexpr char kFollowRequestFileName[] = ".followed";
 
 }  // namespace ashlar

@@ -67,7 +67,6 @@ std::vector<std::shared_ptr<Connection>> ClientLoop::all() const {
 }
 
 void ClientLoop::adopt(net::Accepted accepted, uint64_t client_id, Port port) {
-  const bool is_peer = port == Port::kPeer;
   auto record = std::make_shared<ClientRecord>();
   record->id = client_id;
   record->address = std::move(accepted.address);
@@ -83,18 +82,17 @@ void ClientLoop::adopt(net::Accepted accepted, uint64_t client_id, Port port) {
   };
   auto client = std::make_shared<Client>();
   client->id = client_id;
-  client->is_authenticated = is_peer || parts_.server.users->is_open();
+  client->is_authenticated = parts_.server.users->is_open();
   client->route.port = port;
   if (const Router* const router = parts_.server.router)
     client->route.session = router->new_session();
-  if (is_peer) client->protocol = Protocol::kResp3;
   client->guard = parts_.server.router;
   client->record = std::move(record);
   client->home = &mailbox_;
   client->shard = parts_.server.shard;
   ++connection_count_;
-  events_.post([this, client = std::move(client), session = std::move(accepted.session)] {
-    const auto connection = std::make_shared<Connection>(context_, client, session);
+  events_.post([this, client = std::move(client)] {
+    const auto connection = std::make_shared<Connection>(context_, client);
     connections_.emplace(client->id, connection);
     parts_.server.clients.add(client->record);
     is_stopping_ ? connection->stop() : connection->advance();

@@ -25,20 +25,16 @@ constexpr std::chrono::milliseconds kStallTime{100};
 constexpr std::chrono::milliseconds kLingerTime{500};
 constexpr uint64_t kSecondNs = 1'000'000'000;
 
-net::Socket socket_for(const ConnectionContext& context, const ClientRecord& record,
-                       std::shared_ptr<net::TlsSession> session) {
-  if (session != nullptr) return {context.loop, record.descriptor, std::move(session)};
+net::Socket socket_for(const ConnectionContext& context, const ClientRecord& record) {
   return {context.loop, record.descriptor, record.is_unix ? nullptr : context.server.tls.get()};
 }
 
 }  // namespace
 
-Connection::Connection(const ConnectionContext& context, ClientPointer client,
-                       std::shared_ptr<net::TlsSession> session)
+Connection::Connection(const ConnectionContext& context, ClientPointer client)
     : context_(context),
       client_(std::move(client)),
-      is_peer_(client_->route.is_peer()),
-      socket_(socket_for(context, *client_->record, std::move(session))) {
+      socket_(socket_for(context, *client_->record)) {
   client_->socket = &socket_;
 }
 
@@ -286,9 +282,8 @@ bool Connection::only_reads() const {
 }
 
 // The client has closed or reset its connection. What it has sent before still runs, whether or not
-// a reply has met the closed socket first. Another node cancels its requests in this way.
+// a reply has met the closed socket first.
 void Connection::lose_output() {
-  if (is_peer_) return abort();
   has_lost_output_ = true;
   output_.clear();
   note_hang_up();
@@ -381,16 +376,7 @@ void Connection::account() {
                                      input_.memory_bytes() + output_.memory_bytes());
 }
 
-void Connection::send_peer_heartbeat() {
-  if (context_.server.router->format_version() < kPeerHeartbeatFormat) return;
-  std::string heartbeat;
-  Reply(&heartbeat, Protocol::kResp3).status(kPeerHeartbeat);
-  output_.add(&heartbeat);
-  flush();
-}
-
 void Connection::tick(uint64_t now_ns) {
-  if (is_peer_ && is_busy() && !is_closed_) send_peer_heartbeat();
   if (is_busy() || is_closed_) return;
   Client& client = *client_;
   if (client.transaction != nullptr) static_cast<void>(client.transaction->check_age());

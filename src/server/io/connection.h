@@ -42,9 +42,8 @@ struct ConnectionContext {
 // Threads: its event loop.
 class Connection final : public net::SocketEvents, public std::enable_shared_from_this<Connection> {
  public:
-  // Takes over the descriptor in the client's record. `session`: see net::Accepted.
-  Connection(const ConnectionContext& context, ClientPointer client,
-             std::shared_ptr<net::TlsSession> session);
+  // Takes over the descriptor in the client's record.
+  Connection(const ConnectionContext& context, ClientPointer client);
 
   Client& client() { return *client_; }
 
@@ -87,7 +86,6 @@ class Connection final : public net::SocketEvents, public std::enable_shared_fro
   void note_hang_up();
   void linger();
   void describe_session();
-  void send_peer_heartbeat();
   void account();
   void close();
   void finish_closed();
@@ -95,7 +93,6 @@ class Connection final : public net::SocketEvents, public std::enable_shared_fro
 
   const ConnectionContext& context_;
   const ClientPointer client_;
-  const bool is_peer_;
   net::Socket socket_;
   RequestBuffer input_;
   OutputQueue output_;

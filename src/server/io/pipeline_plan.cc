@@ -48,8 +48,8 @@ class UnitLocator {
 bool has_plain_session(const Client& client) {
   return client.transaction == nullptr && client.reply_mode == ReplyMode::kOn &&
          client.subscription_count == 0 && client.tracker == nullptr &&
-         client.route.session->may_split() && !client.route.is_peer() &&
-         !client.suspension.has_begun && (client.is_in_multi() || client.watches.empty());
+         client.route.session->may_split() && !client.suspension.has_begun &&
+         (client.is_in_multi() || client.watches.empty());
 }
 
 }  // namespace

@@ -14,4 +14,9 @@ namespace ashlar::redis {
 Status send_command(const std::shared_ptr<net::Stream>& stream, const client::Words& arguments,
                     net::Stream::Timeout timeout);
 
+// The errors of check_peer_release(), or kIoError. A server that is no Ashlar server, or that wants
+// a login, passes; the next command reports that.
+Status check_primary_release(const std::shared_ptr<net::Stream>& stream,
+                             net::Stream::Timeout timeout);
+
 }  // namespace ashlar::redis

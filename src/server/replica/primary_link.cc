@@ -185,6 +185,8 @@ Status PrimaryLink::shake_hands(const std::shared_ptr<net::Stream>& stream) {
     greeted = send_command(stream, {"AUTH", password}, timeout());
   }
   if (kind_of(greeted) != ErrorKind::kNoPasswordSet) ASHLAR_TRY(greeted);
+  // Before a takeover, so that no server becomes a primary that this one cannot follow.
+  ASHLAR_TRY(check_primary_release(stream, timeout()));
   const Position position = own_position(shard_.engine());
   if (takeover_ == Takeover::kAsked || takeover_ == Takeover::kForced) {
     ASHLAR_TRY(ask_for_takeover(stream, position));
@@ -194,13 +196,7 @@ Status PrimaryLink::shake_hands(const std::shared_ptr<net::Stream>& stream) {
       "ASH.SYNC",         replication::Versions::own().to_text(),
       parts_.own_id,      std::to_string(port != 0 ? port : server.settings.port.value_or(0)),
       token_of(position), wants_copy_ ? "COPY" : "RESUME"};
-  if (const std::string host = announced_host(server); !host.empty()) {
-    sync.push_back(host);
-    Status announced = send_command(stream, sync, timeout());
-    // Releases up to 0.3.0 take no host. Any other refusal comes again.
-    if (kind_of(announced) != kind_of(syntax_error())) return announced;
-    sync.pop_back();
-  }
+  if (std::string host = announced_host(server); !host.empty()) sync.push_back(std::move(host));
   return send_command(stream, sync, timeout());
 }
 
@@ -247,7 +243,7 @@ Status PrimaryLink::follow(replication::ChannelReader* channel, Acknowledger* ac
       ASHLAR_TRY(apply(packet.payload, channel));
     } else if (packet.type == Type::kHeartbeat) {
       ASHLAR_TRY_ASSIGN(const auto heartbeat, replication::Heartbeat::decode(packet.payload));
-      set_event_acks(heartbeat.offers_events ? acks : nullptr);
+      set_event_acks(acks);
       ask_for_events();
       acks->acknowledge(shard_.engine().last_visible(), heartbeat.wants_sync);
       ASHLAR_TRY(check_time(heartbeat.now_ms));

@@ -146,7 +146,6 @@ Result<bool> ReplicaSession::can_resume() {
 }
 
 Status ReplicaSession::serve() {
-  if (request_.versions.newest_format < kNewestFormat) engine_.note_older_replica();
   ASHLAR_TRY(engine_.require_history());
   // The record also tells the next opening that this database has replicas.
   if (!engine_.clock().follows()) record_time(engine_, recorded_time_ms(engine_));
@@ -231,7 +230,7 @@ Status ReplicaSession::send_round(CommitReader* commits) {
 Status ReplicaSession::send_heartbeat(SequenceNumber sent) {
   const SequenceNumber wanted = std::min(hooks_.wanted_durable(), sent);
   const replication::Heartbeat heartbeat{engine_.last_visible(), engine_.now_ms(),
-                                         !has_reached(wanted, true), understands_events()};
+                                         !has_reached(wanted, true)};
   return channel_.send(Type::kHeartbeat, {heartbeat.encode()});
 }
 

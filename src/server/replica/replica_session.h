@@ -72,9 +72,6 @@ class ReplicaSession {
   // Sends a Publication after the commits so far. It is dropped if the replica is far behind.
   void forward(const std::shared_ptr<const std::string>& publication);
   const SyncRequest& request() const { return request_; }
-  bool understands_events() const {
-    return request_.versions.newest_format >= replication::kKeyspaceEventFormat;
-  }
   ReplicaStatus status() const;
   // Whether it streams, and has acknowledged this commit.
   bool has_reached(SequenceNumber sequence, bool is_durable) const;

@@ -150,9 +150,7 @@ void ReplicaSet::forward(const Message& message) {
       replication::Publication{message.channel, message.payload, message.is_sharded,
                                message.event_class, static_cast<uint8_t>(message.database)}
           .encode());
-  for_each_live([&](ReplicaSession& session) {
-    if (message.event_class == 0 || session.understands_events()) session.forward(publication);
-  });
+  for_each_live([&](ReplicaSession& session) { session.forward(publication); });
 }
 
 }  // namespace ashlar::redis

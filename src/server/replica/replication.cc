@@ -9,9 +9,12 @@
 #include "api/database_internals.h"
 #include "base/checksum.h"
 #include "base/mutants.h"
+#include "base/release.h"
 #include "server/run/sweeper.h"
 #include "server/run/writer.h"
 #include "server/state/folder_claim.h"
+#include "txn/transaction_state.h"
+#include "types/format_record.h"
 
 namespace ashlar::redis {
 namespace {
@@ -25,7 +28,8 @@ std::string new_server_id(const Engine& engine) {
   char host[256] = {};
   ::gethostname(host, sizeof(host) - 1);
   return std::to_string(crc32c(host + engine.path())) + "-" +
-         std::to_string(engine.env().random()) + "+" + std::to_string(kNewestFormat);
+         std::to_string(engine.env().random()) + "@" + std::string(release_name()) + "+" +
+         std::to_string(kNewestFormat);
 }
 
 }  // namespace
@@ -150,12 +154,30 @@ Status Replication::become_primary() {
     become_replica(old->status().primary, Takeover::kNone);
     return status;
   }
+  raise_old_format();
   record_role(server_, false);
   server_.log(LogLevel::kInfo, "promoted to primary",
               {{"sequence", std::to_string(shard_.engine().last_visible())}});
   const Locked lock(link_mutex_);
   link_.reset();
   return {};
+}
+
+// The commit is outside the writer's batch, so that it is always synced, and so that the category
+// @write does not permit it.
+Status Replication::raise_format(uint64_t version) {
+  IndexCatalogue& indexes = DatabaseInternals::indexes(shard_.database());
+  const std::lock_guard turn(indexes.commit_turn());
+  TransactionState transaction(shard_.engine(), {.durability = Durability::kDisk}, &indexes);
+  ASHLAR_TRY(raise_format_version(transaction, version));
+  return transaction.commit();
+}
+
+void Replication::raise_old_format() {
+  if (shard_.engine().creator_format() >= kCommonFormat) return;
+  if (const Status raised = raise_format(kCommonFormat); !raised.ok()) {
+    server_.log(LogLevel::kWarning, "format version not raised", {{"error", raised.to_string()}});
+  }
 }
 
 Result<bool> Replication::follow(const net::Address& primary) {

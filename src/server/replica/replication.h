@@ -39,6 +39,12 @@ class Replication {
   // Returns at once.
   Status start_failover(const FailoverRequest& request);
   Status abort_failover();
+  // On a primary: durably commits the format record, unless the database has that version.
+  Status raise_format(uint64_t version);
+  // On a primary: raises a database that was created before kCommonFormat, and logs a failure.
+  // Others are raised by the first write that needs it, because a commit at the start would cost a
+  // former primary a full copy when it becomes a replica.
+  void raise_old_format();
 
   ReplicaSet& replicas() { return replicas_; }
   const ReplicaSet& replicas() const { return replicas_; }
@@ -47,8 +53,8 @@ class Replication {
   // After a change of notify-keyspace-events.
   void ask_for_events() const;
   FailoverPhase failover_phase() const { return failover_phase_; }
-  // A hash of the host's name and the folder, a dash, a number that is random for each process, a
-  // plus sign, and kNewestFormat.
+  // A hash of the host's name and the folder, a dash, a number that is random for each process, an
+  // at sign, the release, a plus sign, and kNewestFormat.
   const std::string& id() const { return id_; }
   // See PrimaryLink::failure().
   Status failure() const;

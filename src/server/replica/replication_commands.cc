@@ -1,10 +1,9 @@
 #include "server/replica/replication_commands.h"
 
 #include <functional>
-#include <mutex>
 #include <utility>
 
-#include "api/database_internals.h"
+#include "base/release.h"
 #include "feed/token.h"
 #include "net/socket.h"
 #include "txn/transaction_state.h"
@@ -143,21 +142,23 @@ Status role(Replication* replication, Call& call) {
   return {};
 }
 
-// See Replication::id().
+// See Replication::id(). Releases from 0.3.0 to 0.6.0 name no release and cannot be told apart.
 Result<replication::Versions> replica_versions(const Call& call) {
-  int64_t newest_format = kBaselineFormat;
-  const std::string_view id = call.args.size() > 2 ? call.args[2] : "";
-  if (const std::size_t plus = id.find('+'); plus != std::string_view::npos) {
-    ASHLAR_TRY_ASSIGN(newest_format, integer_argument(id.substr(plus + 1), 0, UINT8_MAX));
-  }
+  const std::string_view id = call.args[2];
+  const std::size_t plus = id.find('+');
+  if (plus == std::string_view::npos) return check_peer_release("the replica", {});
+  if (const std::size_t at = id.find('@'); at < plus)
+    ASHLAR_TRY(check_peer_release("the replica", id.substr(at + 1, plus - at - 1)));
+  ASHLAR_TRY_ASSIGN(const int64_t newest_format,
+                    integer_argument(id.substr(plus + 1), 0, UINT8_MAX));
   return replication::Versions::parse(call.args[1], static_cast<uint64_t>(newest_format));
 }
 
 Result<SyncRequest> parse_sync(const Replication& replication, const Call& call) {
-  ASHLAR_TRY_ASSIGN(replication::Versions versions, replica_versions(call));
-  ASHLAR_TRY(check_replica_versions(client_of(call).shard->database(), versions));
   if (call.args.size() < 6 || call.args.size() > 7 || call.args[2].size() > kLongestReplicaId)
     return syntax_error();
+  ASHLAR_TRY_ASSIGN(replication::Versions versions, replica_versions(call));
+  ASHLAR_TRY(check_replica_versions(client_of(call).shard->database(), versions));
   if (call.args[2] == replication.id()) return command_error("ERR a server cannot follow itself");
   const ClientRecord& record = *client_of(call).record;
   SyncRequest request;
@@ -201,18 +202,12 @@ Status upgrade_status(Replication* replication, Call& call) {
   return {};
 }
 
-// The commit is outside the writer's batch, so that it is always synced, and so that the category
-// @write does not permit it. An older replica that connects after the check is never sent it.
+// An older replica that connects after the check is never sent the commit.
 Status upgrade_raise(Replication* replication, Call& call) {
-  const Shard& shard = *client_of(call).shard;
-  IndexCatalogue& indexes = DatabaseInternals::indexes(shard.database());
-  const std::lock_guard turn(indexes.commit_turn());
-  TransactionState transaction(shard.engine(), {.durability = Durability::kDisk}, &indexes);
-  ASHLAR_TRY_ASSIGN(const uint64_t current, read_format_version(transaction));
+  ASHLAR_TRY_ASSIGN(const uint64_t current, read_format_version(call.store.transaction()));
   ASHLAR_TRY_ASSIGN(const uint64_t version, raise_argument(call, current));
   ASHLAR_TRY(check_raise(replication->replicas().upgrade_members(), version));
-  ASHLAR_TRY(raise_format_version(transaction, version));
-  ASHLAR_TRY(transaction.commit());
+  ASHLAR_TRY(replication->raise_format(version));
   call.reply.ok();
   return {};
 }

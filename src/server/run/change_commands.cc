@@ -219,7 +219,7 @@ Status read_changes(const ServerState& server, Call& call, Framing framing) {
   return {};
 }
 
-// A commit is divided only if it cannot fit, since older clients know nothing of parts.
+// A commit is divided only if it cannot fit.
 Status changes(const ServerState* server, Call& call) {
   const std::size_t begin = call.reply.position();
   const bool has_full_limit = !call.reply.overflowed() && call.allowance().memory_limit() >=

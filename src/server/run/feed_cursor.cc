@@ -8,9 +8,6 @@
 namespace ashlar::redis {
 namespace {
 
-// Releases without this format version would refuse a ShardToken.
-constexpr uint64_t kShardTokenFormat = 5;
-
 // Nullopt if the text is no ShardToken of this cluster. `end` is the shard's last commit.
 Result<std::optional<ShardToken>> read_shard_token(std::string_view text, const ShardSlots& slots,
                                                    SequenceNumber end) {
@@ -38,7 +35,7 @@ Result<FeedCursor> FeedCursor::open(const ServerState& server, Shard& shard,
       const int slot = hash_slot(name);
       return own.first <= slot && slot <= own.last;
     };
-    if (server.router->format_version() >= kShardTokenFormat) slots = own;
+    slots = own;
   }
   FeedPoint after{now};
   if (cursor.shard_token_) {

@@ -97,7 +97,6 @@ Gatekeeper::Gatekeeper(ServerState* state, PubSub* pubsub)
   controls.log_out = [this](const Call& call) {
     Client& client = client_of(call);
     if (client.route.session != nullptr) client.route.session->reset();
-    if (client.route.is_peer()) return;
     assign(client, nullptr);
     look_up_user(client);
   };

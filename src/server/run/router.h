@@ -9,10 +9,6 @@
 
 namespace ashlar::redis {
 
-// From this format version on, a node sends this status reply once a second while it runs the
-// command of another node, which can thus tell a slow command from a dead connection.
-inline constexpr uint64_t kPeerHeartbeatFormat = 5;
-inline constexpr std::string_view kPeerHeartbeat = "ASH.RUNNING";
 // The ClientRecord::local_address of the admin port's connections.
 inline constexpr char kAdminPortAddress[] = "admin-port:0";
 
