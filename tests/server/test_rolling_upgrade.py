@@ -1,8 +1,8 @@
-"""The procedures of docs/guides/UPGRADING.md under load, starting from earlier releases' binaries.
+"""The procedures of docs/guides/UPGRADING.md under load, starting from the previous release.
 
-They are built from git history, unless ASHLAR_PREVIOUS_TOOLS (0.2.0), ASHLAR_GATEWAY_TOOLS (0.3.0),
-ASHLAR_LATEST_TOOLS (0.4.0) or ASHLAR_0_5_TOOLS names a folder that has that release's ashlar-server
-and libashlar_raft.so. Its Python package is looked for in ../bindings/python, as in a build folder.
+That is built from git history, unless ASHLAR_PREVIOUS_TOOLS names a folder that has its
+ashlar-server and libashlar_raft.so. Its Python package is looked for in ../bindings/python, as in a
+build folder.
 """
 import contextlib
 import os
@@ -10,7 +10,6 @@ import pathlib
 import shutil
 import subprocess
 import sys
-import time
 
 import pytest
 
@@ -19,22 +18,17 @@ from faulty_cluster import FaultyCluster
 from gateways import hold_prefix_in_doubt, keys_on_shards
 from linearizability import check
 from recorded_load import Workload
-from replicas import ask, copies, expect_equal, info, repeating, wait_for_error, wait_for_link
+from replicas import ask, copies, expect_equal, info, repeating, wait_for_link
 from servers import wait_until
 from test_cluster_histories import Nemesis, make_faulty_cluster
 from test_gateway_histories import check_nodes, index_documents, run_history
 from transaction_load import TransactionLoad, find_anomaly
-from upgrades import (BASELINE, NEWEST, check_filled, expect_refusal, fill, format_of,
-                      upgrade_status)
+from upgrades import (BASELINE, NEWEST, check_filled, cluster_on_stored_ports, expect_refusal, fill,
+                      format_of, unpack)
 
 pytestmark = pytest.mark.long
 
-PREVIOUS_COMMIT = "27ff404314e8222f099c4775a0f4f5c1d0f9ac2c"
-GATEWAY_COMMIT = "4f49dcfa3ed1992622ee9946388e39e96815146e"
-LATEST_COMMIT = "2c91bc4ea31a85a659640363804cc56b8a4f80c0"
-COMMIT_0_5 = "e8b483bbff86ee420a76923d25d241d0e0684dbc"
-PREVIOUS_FORMAT = BASELINE
-RAISE = "ASH.UPGRADE", "RAISE"
+PREVIOUS_COMMIT = "8c18b7a79eb950015892a693b4b53e4846f6b4c9"  # 0.6.0
 PASSING_ERRORS = {"MOVED", "TRYAGAIN", "CLUSTERDOWN", "UNCERTAIN", "BROKEN", "CONFLICT",
                   "TXCONFLICT", "TXABORTED"}
 
@@ -60,23 +54,12 @@ def new():
     return os.environ["ASHLAR_SERVER"]
 
 
-def server_of(commit, variable, new):
-    """The build stays in the build folder for the next run."""
-    tools = os.environ.get(variable) or build_release(
-        commit, pathlib.Path(new).resolve().parents[1] / f"release-{commit[:7]}")
-    return str(pathlib.Path(tools) / "ashlar-server")
-
-
 @pytest.fixture(scope="module")
 def old(new):
-    return server_of(PREVIOUS_COMMIT, "ASHLAR_PREVIOUS_TOOLS", new)
-
-
-@pytest.fixture(scope="module", ids=["0.3", "0.4", "0.5"], params=[
-    (GATEWAY_COMMIT, "ASHLAR_GATEWAY_TOOLS"), (LATEST_COMMIT, "ASHLAR_LATEST_TOOLS"),
-    (COMMIT_0_5, "ASHLAR_0_5_TOOLS")])
-def earlier(request, new):
-    return server_of(*request.param, new)
+    """The build stays in the build folder for the next run."""
+    tools = os.environ.get("ASHLAR_PREVIOUS_TOOLS") or build_release(
+        PREVIOUS_COMMIT, pathlib.Path(new).resolve().parents[1] / f"release-{PREVIOUS_COMMIT[:7]}")
+    return str(pathlib.Path(tools) / "ashlar-server")
 
 
 def restart(server, program, kills=False):
@@ -85,15 +68,6 @@ def restart(server, program, kills=False):
     else:
         assert server.stop() == 0
     server.program = program
-    server.start()
-
-
-def expect_no_way_back(server, old):
-    assert server.stop() == 0
-    refused = subprocess.run([old, *server.command()[1:]], capture_output=True, text=True,
-                             timeout=60)
-    assert refused.returncode > 0
-    assert f"format version {NEWEST} is unknown" in refused.stdout + refused.stderr
     server.start()
 
 
@@ -130,11 +104,9 @@ def check_queries_and_indexes(node):
     assert call("ASH.COUNT", "person:", f'via = "{node.port}"', "PLAN", "index via") == 12
     assert call("ASH.INDEX", "DROP", "via") == "OK"
     expect_refusal(call("ASH.COUNT", "person:", "", "PLAN", "index via"), "ERR ", "via")
-    # The previous release covers all shards without the option, and does not know it.
-    scope = [] if call("SCAN", 0, "ALLSHARDS") == "ERR syntax error" else ["ALLSHARDS"]
-    cursor, keys = call("SCAN", 0, "MATCH", "person:*", *scope)
+    cursor, keys = call("SCAN", 0, "MATCH", "person:*", "ALLSHARDS")
     while cursor != b"0":
-        cursor, more = call("SCAN", cursor, "MATCH", "person:*", *scope)
+        cursor, more = call("SCAN", cursor, "MATCH", "person:*", "ALLSHARDS")
         keys += more
     assert set(keys) == set(people)
 
@@ -173,20 +145,11 @@ def test_a_cluster_upgrades_node_by_node(tmp_path, old, new):
             switch(first, new)
             assert ask_until_executed(first, "ASH.CLUSTER", "SPLIT", 1) >= 4
             switch(second, new, kills=True)
-            expect_refusal(ask_until_executed(first, *RAISE), f":{third.port}", "upgrade it first")
             switch(third, new)
             switch(first, old, kills=True)
-            expect_refusal(ask_until_executed(third, *RAISE), f":{first.port}", "upgrade it first")
             switch(second, old)
             switch(first, new)
             switch(second, new)
-            assert format_of(second) == PREVIOUS_FORMAT
-            assert cluster.command(*RAISE) == "OK"
-            for node in cluster.nodes:
-                expect_no_way_back(node, old)
-                cluster.settle()
-                assert format_of(node) == NEWEST
-            check_through_each_node(cluster)
         workload.read_all()
         print(len(workload.history), "operations")
         check(workload.history)
@@ -195,14 +158,14 @@ def test_a_cluster_upgrades_node_by_node(tmp_path, old, new):
         assert not any("damaged" in node.log.read_text() for node in cluster.nodes)
 
 
-def test_gateways_upgrade_node_by_node(tmp_path, earlier, new):
+def test_gateways_upgrade_node_by_node(tmp_path, old, new):
     cluster = FaultyCluster(tmp_path, "--backup-dir", tmp_path / "backups", gateway=True)
     first, second, third = cluster.nodes
-    first.program = second.program = third.program = earlier
+    first.program = second.program = third.program = old
     with cluster:
         fill(cluster.client())
         with TransactionLoad(cluster, "upgrade") as load:
-            for step in [(first, new), (second, new, True), (first, earlier), (third, new),
+            for step in [(first, new), (second, new, True), (first, old), (third, new),
                          (first, new, True)]:
                 restart(*step)
                 check_through_each_node(cluster)
@@ -217,20 +180,18 @@ def test_gateways_upgrade_node_by_node(tmp_path, earlier, new):
         cluster.check_replicas()
 
 
-def test_order_entry_continues_while_its_gateways_upgrade(tmp_path, monkeypatch, new):
-    """Its client uses the commands that release 0.5.0 lacks wherever a gateway has them."""
+def test_order_entry_continues_while_its_gateways_upgrade(tmp_path, monkeypatch, old, new):
     monkeypatch.syspath_prepend(pathlib.Path(new).resolve().parents[1] / "bindings/python")
     from soak_orders import OrderTerminals, load_orders
-    earlier = server_of(COMMIT_0_5, "ASHLAR_0_5_TOOLS", new)
     cluster = FaultyCluster(tmp_path, shards=8, gateway=True)
     first, second, third = cluster.nodes
-    first.program = second.program = third.program = earlier
+    first.program = second.program = third.program = old
     ports = [first.gateway_port, second.gateway_port]
     with contextlib.ExitStack() as stack:
         stack.enter_context(cluster)
         load_orders(ports)
         terminals = stack.enter_context(OrderTerminals(ports, 0))
-        for step in (first, new), (second, new), (second, earlier), (third, new), (second, new):
+        for step in (first, new), (second, new), (second, old), (third, new), (second, new):
             restart(*step)
             cluster.settle()
             goal = len(terminals.answered) + 100
@@ -240,10 +201,10 @@ def test_order_entry_continues_while_its_gateways_upgrade(tmp_path, monkeypatch,
 
 
 @pytest.mark.parametrize("older_nodes", [1, 2])
-def test_histories_under_faults_with_gateways_of_both_releases(tmp_path, earlier, new, older_nodes):
+def test_histories_under_faults_with_gateways_of_both_releases(tmp_path, old, new, older_nodes):
     cluster = make_faulty_cluster(tmp_path, shards=4, gateway=True)
     for node in cluster.nodes[:older_nodes]:
-        node.program = earlier
+        node.program = old
     with cluster:
         index_documents(cluster)
         for seed, fault in enumerate([*Nemesis.FAULTS, "split"]):
@@ -251,7 +212,7 @@ def test_histories_under_faults_with_gateways_of_both_releases(tmp_path, earlier
         check_nodes(cluster)
 
 
-def test_both_releases_found_join_and_exchange_snapshots_until_the_raise(tmp_path, old, new):
+def test_both_releases_found_join_and_exchange_snapshots(tmp_path, old, new):
     with cluster_of(tmp_path, old, new, new) as cluster:
         fill(cluster.client())
         for node in cluster.nodes[:2]:
@@ -261,46 +222,27 @@ def test_both_releases_found_join_and_exchange_snapshots_until_the_raise(tmp_pat
             wait_until(lambda: "snapshot installed" in node.log.read_text())
             check_through_each_node(cluster)
         cluster.check_replicas()
-        assert format_of(cluster.nodes[1]) == PREVIOUS_FORMAT
-        restart(cluster.nodes[0], new)
-        cluster.settle()
-        assert cluster.command(*RAISE) == "OK"
-
-        late = cluster.nodes[0]
-        members = [member["name"] for member in upgrade_status(late)["members"]]
-        late.kill()
-        shutil.rmtree(late.dir)
-        late.program = old
-        late.start()
-        wait_until(lambda: f"the format version is {NEWEST}" in late.log.read_text())
-        assert [member["name"] for member in upgrade_status(cluster.nodes[1])["members"]] == members
-        restart(late, new)
-        check_through_each_node(cluster)
-        expect_no_way_back(late, old)
+        assert [format_of(node) for node in cluster.nodes] == [NEWEST] * 3
 
 
-@pytest.mark.parametrize("database", ["raft-log", "shard-1", "meta"])
-def test_a_raise_that_a_crash_interrupts_can_be_repeated(tmp_path, old, new, database):
-    with cluster_of(tmp_path, old, old, old) as cluster:
-        fill(cluster.client())
+@pytest.mark.parametrize("upgraded", [0, 1, 2])
+def test_one_upgraded_node_raises_a_stored_cluster(tmp_path, old, new, upgraded):
+    """In at least one case, the previous release leads the meta group."""
+    unpack(f"cluster{BASELINE}", tmp_path)
+    with cluster_on_stored_ports(tmp_path, gateway=True) as cluster:
         for node in cluster.nodes:
-            restart(node, new, kills=True)
+            node.program = old
+        cluster.start()
+        assert format_of(cluster.nodes[0]) == BASELINE
+        restart(cluster.nodes[upgraded], new)
+        wait_until(lambda: all(format_of(node) == NEWEST for node in cluster.nodes), 60)
         cluster.settle()
-        manifests = list(tmp_path.glob(f"node*/db/{database}/MANIFEST-*"))
-        before = [path.read_bytes() for path in manifests]
-        cluster.nodes[0].connect().send(*RAISE)
-        deadline = time.monotonic() + 60
-        while [path.read_bytes() for path in manifests] == before:
-            assert time.monotonic() < deadline
+        keys = keys_on_shards(cluster)
         for node in cluster.nodes:
-            node.process.kill()
-        for node in cluster.nodes:
-            restart(node, new, kills=True)
-        cluster.settle()
-        assert cluster.command(*RAISE) == "OK"
-        wait_until(lambda: all(format_of(node) == NEWEST for node in cluster.nodes))
-        check_filled(cluster.client())
-        cluster.check_replicas()
+            check_queries_and_indexes(node)
+            assert node.gateway()("MSET", keys[0], node.port, keys[1], node.port) == "OK"
+            check_filled(node.gateway())
+            assert ask(node, "ASH.VERIFY")[-2:] == [b"problems", []]
 
 
 class Appender:
@@ -359,35 +301,45 @@ def test_a_primary_and_its_replicas_upgrade_one_by_one(start_server, monkeypatch
         switch(third, old)
         fail_over(first, second, third)
         switch(first, new)
-        expect_refusal(ask(second, *RAISE), f":{third.port}", "upgrade it first")
         fail_over(second, first, third)
         switch(second, old, kills=True)  # it has been a primary under the new release
         switch(second, new)
-        absent = start_server()
-        follow(absent, first)  # a full copy from the new release
-        assert absent.stop() == 0
+        fourth = start_server()
+        follow(fourth, first)  # a full copy from the new release
         switch(third, new)
-        assert ask(first, *RAISE) == "OK"
-        wait_for_error(absent.start(), f"the format version is {NEWEST}")
-        switch(absent, new)
-    expect_equal(*servers, absent)
-    assert [copies(server) for server in (*servers, absent)] == [0, 1, 1, 1]
+        switch(fourth, new)
+    expect_equal(*servers, fourth)
+    assert [copies(server) for server in (*servers, fourth)] == [0, 1, 1, 1]
     print(len(appender.acknowledged), "writes")
-    for server in *servers, absent:
-        expect_no_way_back(server, old)
+    for server in *servers, fourth:
         check_filled(server.connect())
         assert list(map(int, ask(server, "LRANGE", "numbers", 0, -1))) == appender.acknowledged
 
 
-def test_a_pair_of_the_same_format_upgrades_and_goes_back(start_server, monkeypatch, earlier, new):
-    monkeypatch.setenv("ASHLAR_SERVER", earlier)
+def test_a_stored_pair_is_raised_when_the_new_release_takes_over(tmp_path, start_server,
+                                                                 monkeypatch, old, new):
+    unpack(f"replica{BASELINE}", tmp_path)
+    monkeypatch.setenv("ASHLAR_SERVER", old)
+    first = start_server()
+    monkeypatch.setenv("ASHLAR_SERVER", new)
+    second = start_server("--replicaof", f"127.0.0.1:{first.port}")
+    expect_equal(first, second)
+    assert format_of(first) == format_of(second) == BASELINE
+    fail_over(first, second)
+    expect_equal(second, first)
+    for server in first, second:
+        assert format_of(server) == NEWEST and copies(server) == 0
+        check_filled(server.connect())
+
+
+def test_a_pair_upgrades_and_goes_back(start_server, monkeypatch, old, new):
+    monkeypatch.setenv("ASHLAR_SERVER", old)
     servers = primary, replica = start_server(), start_server()
-    assert ask(primary, *RAISE) == "OK"
     fill(primary.connect())
     follow(replica, primary)
     appender = Appender(servers)
     with repeating(appender):
-        for step in [new], [new, True], [earlier, True], [earlier], [new, True], [new]:
+        for step in [new], [new, True], [old, True], [old], [new, True], [new]:
             restart(replica, *step)
             wait_for_link(replica)
             appender.await_writes()
@@ -423,7 +375,7 @@ with ashlar.connect(folder, timeout=60) as db:
 
 
 def test_the_processes_of_a_shared_folder_upgrade_one_by_one(tmp_path, request, start_server,
-                                                             earlier, new):
+                                                             old, new):
     workers = []
 
     def output_of(number):
@@ -447,7 +399,7 @@ def test_the_processes_of_a_shared_folder_upgrade_one_by_one(tmp_path, request, 
         assert workers[number].returncode == (-9 if number % 2 else 0)
 
     # Three run at a time: all are upgraded, go back, and are upgraded again.
-    for number, program in enumerate(([earlier] * 3 + [new] * 3) * 2):
+    for number, program in enumerate(([old] * 3 + [new] * 3) * 2):
         if number >= 3:
             stop_worker(number - 3)
         start_worker(program)
@@ -463,7 +415,7 @@ def test_the_processes_of_a_shared_folder_upgrade_one_by_one(tmp_path, request, 
     assert client("ASH.VERIFY")[-2:] == [b"problems", []]
 
 
-def test_the_earlier_release_ends_a_transaction_with_a_prefix(tmp_path, earlier):
+def test_the_previous_release_ends_a_transaction_with_a_prefix(tmp_path, old):
     with FaultyCluster(tmp_path, gateway=True) as cluster:
         home, other, *_ = keys_on_shards(cluster)
         cluster.network.mute_after(b"decided", cluster.links(cluster.nodes, cluster.nodes))
@@ -473,7 +425,7 @@ def test_the_earlier_release_ends_a_transaction_with_a_prefix(tmp_path, earlier)
             node.kill()
         cluster.heal()
         for node in cluster.nodes:
-            node.program = earlier
+            node.program = old
             node.start()
         client = cluster.nodes[0].gateway()
         wait_until(lambda: client("DBSIZE") == 2, 60)
