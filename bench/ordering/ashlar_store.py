@@ -1,6 +1,6 @@
 """The transactions on Ashlar, as an application would write them from the guides.
 
-Do not tune this file: it measures what plain code gets. It must also run on release 0.5.0.
+Do not tune this file: it measures what plain code gets.
 """
 import operator
 from collections.abc import Callable

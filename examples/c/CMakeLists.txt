@@ -5,7 +5,7 @@
 cmake_minimum_required(VERSION 4.4)
 project(ashlar_c_example LANGUAGES C)
 
-find_package(Ashlar 0.2 REQUIRED COMPONENTS shared)
+find_package(Ashlar 0.7 REQUIRED COMPONENTS shared)
 
 add_executable(users users.c)
 target_link_libraries(users PRIVATE Ashlar::shared)

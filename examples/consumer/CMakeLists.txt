@@ -5,7 +5,7 @@
 cmake_minimum_required(VERSION 4.4)
 project(ashlar_consumer LANGUAGES CXX)
 
-find_package(Ashlar 0.1 REQUIRED)
+find_package(Ashlar 0.7 REQUIRED)
 
 add_executable(consumer main.cc)
 target_link_libraries(consumer PRIVATE Ashlar::ashlar)

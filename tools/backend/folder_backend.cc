@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "api/database_internals.h"
+#include "base/format_version.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "connect/on_demand_service.h"
@@ -37,10 +39,11 @@ class FolderKeyWriter final : public KeyWriter {
     return writer_.begin(key, type, expires_at_ms);
   }
   Status add(const redis::Element& element) override {
-    if (element.is_group_record())
-      ASHLAR_TRY(require_format(redis::kStreamGroupFormat, "consumer groups"));
-    if (element.expires_at_ms != 0)
-      ASHLAR_TRY(require_format(redis::kFieldDeadlineFormat, "expiry times of hash fields"));
+    // The first element that needs the version raises it, which no folder refuses.
+    static_assert(std::max(redis::kStreamGroupFormat, redis::kFieldDeadlineFormat) <=
+                  kCommonFormat);
+    if (element.is_group_record() || element.expires_at_ms != 0)
+      ASHLAR_TRY(writer_.try_format(kCommonFormat).status());
     return writer_.add(element);
   }
   Status finish(const std::optional<redis::StreamHistory>& history) override {
@@ -51,14 +54,6 @@ class FolderKeyWriter final : public KeyWriter {
   uint64_t pending_keys() const override { return writer_.pending_keys(); }
 
  private:
-  Status require_format(uint64_t version, std::string_view what) {
-    ASHLAR_TRY_ASSIGN(const bool has_format, writer_.try_format(version));
-    if (has_format) return {};
-    return Status::unsupported(fmt::format(
-        "{} need format version {}; start ashlar-server on the folder once, which raises it", what,
-        version));
-  }
-
   redis::BulkWriter writer_;
 };
 
