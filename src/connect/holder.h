@@ -18,9 +18,7 @@ class Holder final : public rpc::Delegate {
   static Result<std::shared_ptr<Holder>> start(std::shared_ptr<Rendezvous> place,
                                                const Options& options);
   Holder(std::shared_ptr<Rendezvous> place, std::unique_ptr<Database> database)
-      : place_(std::move(place)),
-        database_(std::move(database)),
-        receipts_(*database_, role_of_folder(place_->folder())) {}
+      : place_(std::move(place)), database_(std::move(database)), receipts_(*database_) {}
 
   Result<Answer> run(const Call& call) override {
     return execute_on_holder(*database_, receipts_, call);

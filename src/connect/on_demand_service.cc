@@ -7,7 +7,7 @@ namespace ashlar::sharing {
 OnDemandService::OnDemandService(Database& database)
     : database_(database),
       role_(role_of_folder(database.path())),
-      receipts_(database, role_),
+      receipts_(database),
       place_(Rendezvous::open(database.path()).value_or(nullptr)) {
   if (place_ == nullptr || role_ == FolderRole::kReplica) return;
   place_->set(Rendezvous::Mark::kServing, true);

@@ -5,6 +5,7 @@
 #include <mutex>
 #include <optional>
 
+#include "connect/folder_role.h"
 #include "connect/folder_watch.h"
 #include "connect/guest_service.h"
 

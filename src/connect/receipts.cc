@@ -24,22 +24,20 @@ std::string key_of_slot(uint64_t slot) {
 
 }  // namespace
 
-Result<bool> ReceiptStore::enable() {
-  if (is_enabled_) return true;
-  Result<bool> enabled = database_.transact([this](Transaction& transaction) -> Result<bool> {
-    TransactionState& state = *DatabaseInternals::state(transaction);
-    if (role_ != FolderRole::kNone) return redis::try_format_version(state, kReceiptFormat);
-    ASHLAR_TRY(redis::raise_format_version(state, kReceiptFormat));
-    return true;
-  });
-  if (enabled.value_or(false)) is_enabled_ = true;
-  return enabled;
+Status ReceiptStore::enable() {
+  static_assert(kReceiptFormat <= kCommonFormat, "a server's replicas must support receipts");
+  if (is_enabled_) return {};
+  ASHLAR_TRY(database_.transact([](Transaction& transaction) {
+    return redis::raise_format_version(*DatabaseInternals::state(transaction), kReceiptFormat);
+  }));
+  is_enabled_ = true;
+  return {};
 }
 
 Status ReceiptStore::add_receipt(Transaction& transaction, const rpc::Receipt& receipt,
                                  const Answer& answer) const {
   TransactionState& state = *DatabaseInternals::state(transaction);
-  if (receipt.slot == 0 || state.writes().empty() || !is_enabled_) return {};
+  if (receipt.slot == 0 || state.writes().empty()) return {};
   std::string record;  // [SHARE-2]
   append_varint(&record, receipt.number);
   encode(answer, &record);
@@ -49,7 +47,7 @@ Status ReceiptStore::add_receipt(Transaction& transaction, const rpc::Receipt& r
 Status ReceiptStore::commit(Transaction& transaction, const rpc::Receipt& receipt,
                             const Answer& answer) {
   if (receipt.slot != 0 && !DatabaseInternals::state(transaction)->writes().empty())
-    ASHLAR_TRY(enable().status());
+    ASHLAR_TRY(enable());
   ASHLAR_TRY(add_receipt(transaction, receipt, answer));
   return transaction.commit();
 }
@@ -95,8 +93,7 @@ Result<Answer> ReceiptStore::write(const Call& call) {
 Result<Answer> ReceiptStore::find(const rpc::Receipt& receipt) {
   // The answer must also hold after a power loss.
   ASHLAR_TRY(database_.sync());
-  ASHLAR_TRY_ASSIGN(const bool is_enabled, enable());
-  if (!is_enabled) return Status::unsupported("the folder's format version has no receipts");
+  ASHLAR_TRY(enable());
   TransactionState reader(DatabaseInternals::engine(database_), {.read_only = true});
   std::string record;
   ASHLAR_TRY(reader.get(key_of_slot(receipt.slot), &record, nullptr));

@@ -14,7 +14,6 @@
 
 #include "base/mutex.h"
 #include "connect/execute.h"
-#include "connect/folder_role.h"
 
 namespace ashlar::sharing {
 
@@ -24,11 +23,10 @@ namespace ashlar::sharing {
 // Threads:   any.
 class ReceiptStore {
  public:
-  ReceiptStore(Database& database, FolderRole role) : database_(database), role_(role) {}
+  explicit ReceiptStore(Database& database) : database_(database) {}
 
-  // Raises the format version for receipts. False if that has to wait for the operator of a server,
-  // whose replicas may run an older release.
-  Result<bool> enable();
+  // Raises the format version for receipts.
+  Status enable();
   // Runs a write that belongs to no transaction.
   Result<Answer> write(const Call& call);
   Status commit(Transaction& transaction, const rpc::Receipt& receipt, const Answer& answer);
@@ -41,7 +39,6 @@ class ReceiptStore {
   Result<Answer> attempt(const Call& call);
 
   Database& database_;
-  const FolderRole role_;
   std::atomic<bool> is_enabled_{false};
 };
 

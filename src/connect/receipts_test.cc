@@ -29,7 +29,7 @@ class Receipts : public testing::Test, public rpc::Delegate {
   SimEnv env_{1};
   std::unique_ptr<Database> db_ =
       Database::open("db", {.memory_budget = 16 << 20, .env = &env_}).value();
-  ReceiptStore store_{*db_, FolderRole::kPrimary};
+  ReceiptStore store_{*db_};
   ReceiptSlots slots_{*this};
 };
 
@@ -43,9 +43,9 @@ TEST_F(Receipts, TellACommittedWriteFromOneThatNeverRan) {
   EXPECT_EQ(*db_->count(), 1U);
 }
 
-TEST_F(Receipts, AreWrittenAfterAFeedInAFolderWithoutAServer) {
+TEST_F(Receipts, AreWrittenAfterAFeed) {
   ASSERT_TRUE(db_->changes().ok());
-  ReceiptStore store(*db_, FolderRole::kNone);
+  ReceiptStore store(*db_);
   ASSERT_TRUE(
       store.write({.method = Method::kIncrement, .key = "n", .number = 7, .receipt = {1, 1}}).ok());
   EXPECT_EQ(*rpc::value_in<int64_t>(store.find({1, 1})), 7);
@@ -59,7 +59,7 @@ std::unique_ptr<Database> open_on(SimEnv& env) {
 int64_t check_receipts(SimEnv& env, int64_t writes) {
   const auto db = open_on(env);
   const int64_t last = std::stoll(db->get("n").value_or("0"));
-  ReceiptStore store(*db, FolderRole::kNone);
+  ReceiptStore store(*db);
   for (int64_t number = 1; number <= writes; ++number) {
     const auto found = rpc::value_in<int64_t>(store.find({1, static_cast<uint64_t>(number)}));
     EXPECT_EQ(found.status().code(), number == last ? StatusCode::kOk : StatusCode::kNotFound);
@@ -113,7 +113,7 @@ struct Intruder final : CommitRelay {
 
 // [SHARE-2] [TXN-9]
 TEST_F(Receipts, HoldTheAnswerOfAWriteThatItsCommitHasMadeAgain) {
-  ASSERT_TRUE(*store_.enable());
+  ASSERT_TRUE(store_.enable().ok());
   ASSERT_TRUE(db_->sync().ok());
   env_.forget_history();
   Intruder intruder(*db_);
@@ -131,7 +131,7 @@ TEST_F(Receipts, HoldTheAnswerOfAWriteThatItsCommitHasMadeAgain) {
     const auto after = env_.restart(crash.image(crash.random_fates(&random)), 1);
     const auto db = open_on(*after);
     const std::string sum = db->get("n").value_or("0");
-    const auto found = rpc::value_in<int64_t>(ReceiptStore(*db, FolderRole::kNone).find({1, 1}));
+    const auto found = rpc::value_in<int64_t>(ReceiptStore(*db).find({1, 1}));
     EXPECT_EQ(found.value_or(0), sum == "11" ? 11 : 0);
     EXPECT_TRUE(sum == "11" || (at < crash.operation_count() && (sum == "0" || sum == "10")));
   }

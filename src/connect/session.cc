@@ -299,10 +299,6 @@ Reply Session::serve(const Request& request, const Progress& progress) {
 
 Result<Answer> execute_on_holder(Database& database, ReceiptStore& receipts, const Call& call) {
   if (call.method == Method::kFindReceipt) return receipts.find(call.receipt);
-  // After its first feed, a server's folder can no longer be raised automatically.
-  if (call.method == Method::kFeedToken || call.method == Method::kChanges) {
-    ASHLAR_TRY(receipts.enable().status());
-  }
   return execute(database, call);
 }
 

@@ -8,6 +8,7 @@
 #include "api/usage_warning.h"
 #include "ashlar/path.h"
 #include "connect/connected_database.h"
+#include "connect/folder_role.h"
 #include "connect/folder_server.h"
 #include "connect/guest.h"
 #include "connect/own_route.h"

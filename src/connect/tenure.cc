@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "connect/folder_role.h"
 #include "env/posix/posix_lock.h"
 #include "version/file_names.h"
 
