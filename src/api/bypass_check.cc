@@ -17,7 +17,8 @@ class BypassCheck::CheckedTransaction final : public TransactionState {
     set_validates_expiry(true);
   }
 
-  Status commit() override {
+  // GCC would inline it on speculation for a plain TransactionState, and warn of its size.
+  [[gnu::noinline]] Status commit() override {
     if (was_bypassed() && !check_.has_warned_.exchange(true)) {
       warn_of_usage(
           check_.logger_,

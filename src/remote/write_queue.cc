@@ -80,8 +80,9 @@ const std::string* WriteQueue::find(std::string_view key) const {
 
 void WriteQueue::learn(std::string_view key, std::optional<std::string_view> value,
                        bool is_written) {
-  if (value && value->size() > kMaximumQueuedBytes) value.reset();
-  known_bytes_ += kBytesPerEntry + key.size() + value.value_or("").size();
+  const bool is_kept = value && value->size() <= kMaximumQueuedBytes;
+  const std::string_view kept = is_kept ? *value : std::string_view();
+  known_bytes_ += kBytesPerEntry + key.size() + kept.size();
   if (known_bytes_ > kMaximumKnownBytes + 2 * kBytesPerEntry * known_.size()) {
     std::erase_if(known_, [](const auto& entry) { return !entry.second.is_written; });
     for (auto& [name, known] : known_) known.value.reset();
@@ -90,7 +91,7 @@ void WriteQueue::learn(std::string_view key, std::optional<std::string_view> val
   Known& known = known_[std::string(key)];
   known.is_written = known.is_written || is_written;
   known.value.reset();  // if memory runs out
-  if (value) known.value.emplace(*value);
+  if (is_kept) known.value.emplace(kept);
 }
 
 void WriteQueue::forget_prefix(std::string_view prefix) {

@@ -9,7 +9,7 @@
 
 namespace ashlar {
 
-// Only the file LOCK keeps release 0.3.0 out, and anybody can remove it. A stat(2) for each commit
+// Anybody can remove the locked files, or move or replace the folder. A stat(2) for each commit
 // would cost more than the commit, so one check of the lock is valid for a short time.
 //
 // [ENG-9] That time is shorter than a process needs from locking a folder to reading its WAL, since
