@@ -299,6 +299,10 @@ Reply Session::serve(const Request& request, const Progress& progress) {
 
 Result<Answer> execute_on_holder(Database& database, ReceiptStore& receipts, const Call& call) {
   if (call.method == Method::kFindReceipt) return receipts.find(call.receipt);
+  // The raise is a commit, which would otherwise take a sequence number among those of the feed.
+  if (call.method == Method::kFeedToken || call.method == Method::kChanges) {
+    ASHLAR_TRY(receipts.enable());
+  }
   return execute(database, call);
 }
 
