@@ -2,6 +2,10 @@
 #include <cxxabi.h>
 
 #include <exception>
+#include <string>
+
+// The headers declare this instantiation as extern.
+template void std::string::_M_replace_cold(char*, size_type, const char*, size_type, size_type);
 
 // GCC calls this when an exception leaves a noexcept function.
 // NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming)
