@@ -6,6 +6,7 @@ import hmac
 import os
 import pathlib
 import random
+import socket
 import struct
 import subprocess
 import time
@@ -21,7 +22,8 @@ from servers import wait_until
 
 MIB = 1 << 20
 FOREVER_MS = 10**9
-HELLO, PROOF, FOR_CLIENT = 11, 12, 4
+HELLO, PROOF, FOR_CALLS = 11, 12, 5
+REPLY_FRAME, COMMAND_FRAME = 5, 6
 
 
 class Buffer(asyncio.Queue):
@@ -266,10 +268,10 @@ def test_a_cluster_of_slow_disks_keeps_serving(cluster):
 
 
 def connect_as_peer(cluster, node):
-    """A client that may send the balancer's commands. See src/cluster/link/peer_handshake.h."""
+    """A connection for the balancer's commands. See src/cluster/link/peer_handshake.h."""
     hello = bytearray(cluster.network.hellos[node.cluster_port])
     nonce_at = 1 + hello[0]
-    hello[nonce_at + 1 + hello[nonce_at]] = FOR_CLIENT
+    hello[nonce_at + 1 + hello[nonce_at]] = FOR_CALLS
     client = Client(node.cluster_port)
     stream = client.socket.makefile("rb", 0)
 
@@ -287,6 +289,19 @@ def connect_as_peer(cluster, node):
     return client
 
 
+def call_as_peer(peer, *words):
+    """Returns the reply's bytes. See src/cluster/link/call_hub.h and command_call.h."""
+    most_reply_bytes = 127
+    call = (bytes([0] * 7 + [most_reply_bytes, len(words)])
+            + b"".join(bytes([len(str(word))]) + str(word).encode() for word in words) + bytes(2))
+    peer.socket.sendall(struct.pack("<IBQ", len(call), COMMAND_FRAME, 1) + call)
+    while True:
+        length, kind, _ = struct.unpack("<IBQ", peer.socket.recv(13, socket.MSG_WAITALL))
+        payload = peer.socket.recv(length, socket.MSG_WAITALL) if length else b""
+        if kind == REPLY_FRAME:
+            return payload
+
+
 @needs_preloading
 def test_leadership_is_not_transferred_during_a_change_of_members(cluster):
     """[RAFT-8] The followers' disks keep the removal of one of them from being committed."""
@@ -295,9 +310,9 @@ def test_leadership_is_not_transferred_during_a_change_of_members(cluster):
     founded_at = 10  # kFirstIndex in src/cluster/control/set_up.cc
     with contextlib.closing(connect_as_peer(cluster, leader)) as peer:
         with slow_disks(cluster.others(leader), FOREVER_MS):
-            replies = peer.pipeline([["ASH.RAFT", "REMOVE", shard, founded_at, removed],
-                                     ["ASH.RAFT", "TRANSFER", shard, founded_at, successor]])
-    assert replies[0] == "OK" and "a change is under way" in replies[1]
+            removal = call_as_peer(peer, "ASH.RAFT", "REMOVE", shard, founded_at, removed)
+            refusal = call_as_peer(peer, "ASH.RAFT", "TRANSFER", shard, founded_at, successor)
+    assert removal == b"+OK\r\n" and b"a change is under way" in refusal
 
 
 @pytest.mark.long
