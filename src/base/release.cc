@@ -11,6 +11,14 @@ std::string_view release_name() {
   return ASHLAR_VERSION;
 }
 
+std::optional<std::string_view> release_in_info(std::string_view info) {
+  constexpr std::string_view kField = "ashlar_version:";
+  const std::size_t field = info.find(kField);
+  if (field == std::string_view::npos) return std::nullopt;
+  info.remove_prefix(field + kField.size());
+  return info.substr(0, info.find('\r'));
+}
+
 Status check_peer_release(std::string_view peer, std::string_view release) {
   const std::string previous(kPreviousRelease);
   if (::strverscmp(std::string(release).c_str(), previous.c_str()) >= 0) return {};

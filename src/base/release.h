@@ -4,6 +4,7 @@
 // can be rolling. Of two releases, the newer one decides. Stored data has no such limit.
 #pragma once
 
+#include <optional>
 #include <string_view>
 
 #include "ashlar/status.h"
@@ -14,6 +15,9 @@ inline constexpr std::string_view kPreviousRelease = "0.6.0";
 
 // Such as "0.7.0". The text is static, and a zero byte follows it.
 std::string_view release_name();
+
+// The release that a server's INFO names; nullopt if it is not Ashlar's.
+std::optional<std::string_view> release_in_info(std::string_view info);
 
 // kUnsupported, naming both releases and the way on, if `release` is before kPreviousRelease.
 // `peer` is the message's subject, such as "the server". An empty `release` stands for a peer that

@@ -141,19 +141,17 @@ StatusCode Link::code_of_lost(const OpenTransaction& open) const {
 }
 
 Status Link::check_server() {
-  constexpr std::string_view kReleaseField = "ashlar_version:";
   ASHLAR_TRY_ASSIGN(const Reply info,
                     router_->call({.words = {"INFO", "server", "cluster"}, .is_repeatable = true}));
   if (client::error_kind(info) == client::ErrorKind::kNoPermission)
     return check_server_without_info();
-  const std::size_t field = info.text.find(kReleaseField);
-  if (field == std::string::npos) {
+  const std::optional<std::string_view> release = release_in_info(info.text);
+  if (!release) {
     return Status::unsupported(settings_.url.place() + " is not ashlar-server; 'ashlar DB import " +
                                settings_.url.to_string() + "' copies the data of a Redis server");
   }
   is_gateway_ = info.text.contains("ashlar_gateway:1");
-  const std::string_view rest = std::string_view(info.text).substr(field + kReleaseField.size());
-  return check_peer_release(settings_.url.place(), rest.substr(0, rest.find('\r')));
+  return check_peer_release(settings_.url.place(), *release);
 }
 
 // A server reports an unknown command whatever the user's rules are. ASH.PATCH came with 0.6.0.

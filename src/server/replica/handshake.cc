@@ -1,8 +1,10 @@
 #include "server/replica/handshake.h"
 
+#include "base/ascii.h"
 #include "base/printable.h"
 #include "base/release.h"
 #include "base/try.h"
+#include "commands/core/errors.h"
 
 namespace ashlar::redis {
 namespace {
@@ -32,18 +34,21 @@ Status send_command(const std::shared_ptr<net::Stream>& stream, const client::Wo
 // A replica's user need not be permitted INFO, but every user can tell whether a command exists.
 Status check_primary_release(const std::shared_ptr<net::Stream>& stream,
                              net::Stream::Timeout timeout) {
-  constexpr std::string_view kCommandOfPreviousRelease = "ASH.MGET";
-  constexpr std::string_view kReleaseField = "ashlar_version:";
+  const std::string command_of_previous_release = "ASH.MGET";
   ASHLAR_TRY_ASSIGN(const client::Reply probe,
-                    ask_primary(stream, {std::string(kCommandOfPreviousRelease)}, timeout));
+                    ask_primary(stream, {command_of_previous_release}, timeout));
+  if (client::error_kind(probe) == ErrorKind::kInvalidArgument) {
+    // Any other error may be the connection's last, such as that the port requires TLS.
+    Status refusal = error_status(read_error(printable(probe.text)));
+    if (refusal.message() != arity_error(to_lower(command_of_previous_release)).message())
+      return refusal;
+  }
   if (client::error_kind(probe) != ErrorKind::kUnknownCommand) return {};
   ASHLAR_TRY_ASSIGN(const client::Reply info, ask_primary(stream, {"INFO", "server"}, timeout));
   if (client::error_kind(info) == ErrorKind::kNoPermission)
     return check_peer_release("the primary", {});
-  const std::size_t field = info.text.find(kReleaseField);
-  if (field == std::string::npos) return {};
-  const std::string_view rest = std::string_view(info.text).substr(field + kReleaseField.size());
-  return check_peer_release("the primary", rest.substr(0, rest.find('\r')));
+  const std::optional<std::string_view> release = release_in_info(info.text);
+  return release ? check_peer_release("the primary", *release) : Status();
 }
 
 }  // namespace ashlar::redis
