@@ -11,7 +11,7 @@ import pytest
 from programs import ROOT, bare_environment, run_program
 
 # The system's headers, and those that only declare the functions of a shared library.
-WITHOUT_CODE = re.compile(r"libc6|linux-libc|lib(isal|lz4|zstd|snappy|ssl|edit)-|zlib")
+WITHOUT_CODE = re.compile(r"libc6|linux-libc|lib(isal|lz4|zstd|snappy|ssl|edit|md|tommath)-|zlib")
 SERVER_ONLY = re.compile(r"/(server|commands|replication|raft|cluster|web)/"
                          r"|/net/(event_loop|listener|socket|stream_accept|asio)")
 

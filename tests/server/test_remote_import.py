@@ -58,8 +58,7 @@ def test_a_target_at_an_older_format_fails_the_import(server, client, command):
     def script(words, real):
         if words[0] != command.encode():
             return real(*words)
-        return Error(f"ERR '{command.lower()}' needs format version 5; upgrade all servers, then "
-                     "run ASH.UPGRADE RAISE")
+        return Error(f"ERR '{command.lower()}' needs format version 5")
 
     with contextlib.closing(ScriptedSource(server.port, script)) as target:
         code, _, errors = ashlar(url_of(target), "import", "-", "--skip-bad",
@@ -69,15 +68,17 @@ def test_a_target_at_an_older_format_fails_the_import(server, client, command):
 
 
 @pytest.mark.parametrize("command", PARTS)
-def test_a_replicated_folder_at_an_older_format_fails_the_import(tmp_path, command):
-    name, key = PARTS[command]
+def test_a_replicated_folder_at_an_older_format_is_raised_by_the_import(tmp_path, command):
+    key = PARTS[command][1]
     archive = pathlib.Path(__file__).parents[1] / "format/servers/replica4.tar.gz"
     subprocess.run(["tar", "-xf", archive, "-C", tmp_path, "--strip-components=1", "server0"],
                    check=True)
     folder = next(tmp_path.rglob("CURRENT")).parent
     code, _, errors = ashlar(folder, "import", "-", stdin=json.dumps(key))
-    assert code == 10 and f"{name} need format version 5" in errors
-    assert ashlar(folder, "export", "--prefix", "k")[1] == ""
+    assert code == 0 and "left out" not in errors
+    ashlar(tmp_path / "new", "import", "-", stdin=json.dumps(key))
+    exported = ashlar(folder, "export", "--prefix", "k")[1]
+    assert exported == ashlar(tmp_path / "new", "export")[1] != ""
 
 
 def test_a_server_of_an_older_release_is_refused_by_name(start_server, server, client, tmp_path):
