@@ -15,6 +15,7 @@ TEST(UtcTime, HasTheDecimalsAskedForAndRoundsDown) {
 TEST(UtcTime, TakesEveryYear) {
   EXPECT_EQ(utc_text(-62'167'219'200'000'000), "0000-01-01T00:00:00Z");
   EXPECT_EQ(utc_text(INT64_MAX), "294247-01-10T04:00:54Z");
+  EXPECT_EQ(utc_text(UINT64_MAX), utc_text(INT64_MAX));
 }
 
 }  // namespace
