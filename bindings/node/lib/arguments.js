@@ -3,11 +3,11 @@
 
 const { fileURLToPath } = require("node:url");
 const { types } = require("node:util");
-const { warn } = require("./warnings");
 
 const YEAR_MS = 365 * 86_400_000;
 
 const tagOf = (value) => Object.prototype.toString.call(value).slice("[object ".length, -1);
+const isKey = (value) => typeof value === "string" || types.isUint8Array(value);
 
 function failure(code, message, options) {
   return Object.assign(new Error(message, options), { code });
@@ -19,11 +19,12 @@ function invalid(message) {
 
 function text(value, name) {
   if (typeof value !== "string") throw invalid(`${name} must be a string`);
-  return value;
+  if (value.isWellFormed()) return value;
+  throw invalid(`${name} has half of a surrogate pair; write text.toWellFormed()`);
 }
 
 function textOrBytes(value, name) {
-  if (typeof value === "string") return value;
+  if (typeof value === "string") return text(value, name);
   if (types.isUint8Array(value)) return Buffer.from(value);
   throw invalid(`${name} must be a string, Buffer or Uint8Array`);
 }
@@ -40,7 +41,7 @@ function wholeNumber(value, name) {
 
 // Returns the entry of `choices` that `value` names.
 function choice(value, name, choices) {
-  if (Object.hasOwn(choices, value)) return choices[value];
+  if (typeof value !== "object" && Object.hasOwn(choices, value)) return choices[value];
   throw invalid(`${name} must be one of: ${Object.keys(choices).join(", ")}`);
 }
 
@@ -53,43 +54,43 @@ function folder(value, name) {
   throw invalid(`${name} must be a path or a file URL`);
 }
 
-// Refuses a misspelt option, which could widen a query or weaken an index.
-function knownOptions(options, names) {
-  if (options === undefined || options === null) return {};
-  if (typeof options !== "object") throw invalid("options must be an object");
-  for (const [name, value] of Object.entries(options)) {
-    if (value !== undefined && !names.includes(name)) {
-      throw invalid(`unknown option '${name}'; this call takes ${names.join(", ")}`);
-    }
-  }
-  return options;
-}
-
 // Whether a write must reach the disk; undefined leaves it to the database.
 function onDisk(options) {
-  if (options?.sync) return true;
   const durability = options?.durability ?? undefined;
-  return durability === undefined
-    ? undefined
+  const isDisk = durability === undefined ? undefined
     : choice(durability, "durability", { disk: true, process: false });
+  return options?.sync || isDisk;
 }
 
-function checkDuration(milliseconds) {
-  if (milliseconds > 50 * YEAR_MS && Math.abs(milliseconds - Date.now()) < 2 * YEAR_MS) {
-    warn("a number that looks like a timestamp is taken as milliseconds from now",
-      "pass a duration, or give expire() a Date");
-  }
+// The milliseconds since 1970 of a Date, Instant or ZonedDateTime; undefined for anything else.
+function instantOf(value) {
+  if (types.isDate(value)) return value.getTime();
+  return /^Temporal\.(Instant|Zoned)/.test(tagOf(value)) ? value.epochMilliseconds : undefined;
 }
+
+// Converts a Temporal.Duration to milliseconds, and returns any other value as it is.
+function durationOf(value) {
+  if (typeof value === "object" && tagOf(value) === "Temporal.Duration") {
+    const today = new Date().toISOString().slice(0, 10); // months differ in length
+    return Math.ceil(value.total({ unit: "milliseconds", relativeTo: today }));
+  }
+  if (typeof value === "number" && value > 50 * YEAR_MS && Math.abs(value - Date.now()) < 2 * YEAR_MS) {
+    throw invalid(`${value} is a timestamp; pass milliseconds from now, or give expire() a Date`);
+  }
+  return value;
+}
+
+const milliseconds = (value, name) => wholeNumber(durationOf(value), name);
 
 // Milliseconds, with 0 for no expiry.
-function ttlOf(ttl) {
-  if (ttl === undefined || ttl === null || ttl === Infinity) return 0;
-  if (typeof ttl === "number") checkDuration(ttl);
+function ttlOf(given) {
+  if (given === undefined || given === null || given === Infinity) return 0;
+  const ttl = durationOf(given);
   if (typeof ttl === "number" && ttl > 0 && ttl <= Number.MAX_SAFE_INTEGER) return Math.ceil(ttl);
-  throw invalid("ttl must be a positive number of milliseconds");
+  throw invalid("ttl must be a positive number of milliseconds or a Temporal.Duration");
 }
 
 module.exports = {
-  checkDuration, choice, failure, folder, invalid, knownOptions, onDisk, tagOf, text, textOrBytes,
-  texts, ttlOf, wholeNumber,
+  choice, durationOf, failure, folder, instantOf, invalid, isKey, milliseconds, onDisk, tagOf, text,
+  textOrBytes, texts, ttlOf, wholeNumber,
 };

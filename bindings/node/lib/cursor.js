@@ -1,8 +1,11 @@
 // The JavaScript side of a native reader: its bounds, and the chunk of entries that it read last.
 "use strict";
 
+const { markAsUntransferable } = require("node:worker_threads");
 const native = require("./native");
 const { failure } = require("./arguments");
+const { textOrBuffer } = require("./encodings");
+const { scopeOf, submit } = require("./joining");
 const { USES } = require("./query");
 const { showWarnings } = require("./warnings");
 
@@ -35,12 +38,14 @@ function formatOf(wanted, encoding) {
 
 // The keys or the values of a chunk.
 class Column {
-  constructor(format, data, ends) {
+  constructor(format, data, ends, count) {
     this.format = format;
     this.data = data;
     this.memory = format === BUFFER ? data.buffer : undefined;
     this.offset = format === BUFFER ? data.byteOffset : 0;
     this.ends = ends;
+    // Transferring one entry's memory would empty the others.
+    if (this.memory && count > 1) markAsUntransferable(this.memory);
   }
 
   at(index) {
@@ -49,7 +54,9 @@ class Column {
     const end = this.ends[index];
     if (this.memory) return new BufferView(this.memory, this.offset + start, end - start);
     if (typeof this.data === "string") return this.data.substring(start, end);
-    return this.data.toString("utf8", start, end);
+    const text = this.data.toString("utf8", start, end);
+    if (!text.includes("\ufffd")) return text;
+    return textOrBuffer(Buffer.from(this.data.subarray(start, end)));
   }
 }
 
@@ -75,8 +82,6 @@ class Cursor {
   #keyFormat;
   #valueFormat;
   #chunkEntries = FIRST_CHUNK_ENTRIES;
-  #inTransaction;
-  #onRead;
   #entriesRead = 0;
   #keys;
   #values;
@@ -84,14 +89,13 @@ class Cursor {
   #position = 0;
   #isLast = false;
 
-  // `options` are those of abstract-level's _iterator(), `inTransaction`, and `onRead`, which gets
-  // the promise of each native call. With a `query`, it has no bounds.
+  // `options` are those of abstract-level's _iterator(), and the `transaction` that it reads in.
+  // With a `query`, it has no bounds.
   constructor(source, options, query, synchronous = false) {
     this.#query = query;
     this.#bounds = boundsOf(options);
     this.#reverse = Boolean(options.reverse);
-    this.#inTransaction = options.inTransaction;
-    this.#onRead = options.onRead;
+    this.transaction = options.transaction;
     this.#signal = options.signal;
     this.#keyFormat = formatOf(options.keys, options.keyEncoding);
     this.#valueFormat = formatOf(options.values, options.valueEncoding);
@@ -126,9 +130,10 @@ class Cursor {
   // Reads about `wanted` entries, and at most `limit`.
   async read(wanted, limit) {
     const size = this.#nextSize(wanted, limit);
-    const reading = native.read(this.#handle, size, this.#keyFormat, this.#valueFormat);
-    this.#onRead?.(reading);
-    const chunk = await reading;
+    const read = () => native.read(this.#handle, size, this.#keyFormat, this.#valueFormat);
+    const { transaction } = this;
+    const chunk = await (transaction ? scopeOf(transaction).track(submit(transaction, read))
+      : read());
     if (this.#query) showWarnings();
     throwIfAborted(this.#signal);
     this.#accept(chunk);
@@ -160,21 +165,21 @@ class Cursor {
     this.#stopWatching();
     this.#keys = this.#values = undefined;
     const released = native.releaseReader(this.#handle, synchronous);
-    if (released) this.#onRead?.(released);
-    return released;
+    const isInOpenTransaction = this.transaction?.status === "open";
+    return released && isInOpenTransaction ? scopeOf(this.transaction).track(released) : released;
   }
 
   #nextSize(wanted, limit) {
     // A transaction's commit depends on how far it has read, so it reads little ahead.
-    const ahead = this.#inTransaction ? Math.floor(this.#entriesRead / 8) : this.#chunkEntries;
+    const ahead = this.transaction ? Math.floor(this.#entriesRead / 8) : this.#chunkEntries;
     const size = Math.min(Math.max(wanted, ahead), limit, Number.MAX_SAFE_INTEGER);
     this.#chunkEntries = Math.min(this.#chunkEntries * 4, MAXIMUM_CHUNK_ENTRIES);
     return size;
   }
 
   #accept({ count, keys, values, ends, isLast, resumeToken }) {
-    this.#keys = new Column(this.#keyFormat, keys, ends);
-    this.#values = new Column(this.#valueFormat, values, ends.subarray(ends.length - count));
+    this.#keys = new Column(this.#keyFormat, keys, ends, count);
+    this.#values = new Column(this.#valueFormat, values, ends.subarray(ends.length - count), count);
     this.#count = count;
     this.#entriesRead += count;
     this.#position = 0;

@@ -4,21 +4,23 @@
 const fs = require("node:fs/promises");
 const path = require("node:path");
 const native = require("./native");
-const { choice, failure, folder, invalid, knownOptions, onDisk, text, wholeNumber } =
+const { choice, failure, folder, invalid, milliseconds, onDisk, text, wholeNumber } =
   require("./arguments");
 const { ChangeFeed } = require("./feed");
-const { Snapshot, kDatabase, kHandle, kWatch, requireOpen, whenOpen } = require("./level");
+const { kDatabase, outsideView, scopeOf } = require("./joining");
+const { Snapshot, kHandle, requireOpen, whenOpen } = require("./level");
 const { indexOptionsOf } = require("./query");
 const { Retries } = require("./retries");
-const { OPEN, checkCalls, checkCount, checkOptions } = require("./signatures");
+const { CONNECTION, ENTRY, OPEN, checkCallbackCount, checkCalls, checkConstructor, checkCount,
+  checkOptions } = require("./signatures");
 const { Store, encodeKey, methodsOf } = require("./store");
-const { Transaction, kAwaitCalls, kCheckQueuedWrites, kEndedByCaller } = require("./transaction");
-const { DatabaseWatch } = require("./watch");
+const { Transaction, kRun } = require("./transaction");
 
 // Compression in include/ashlar/options.h. The booleans are classic-level's.
 const COMPRESSIONS = { none: 0, lz4: 1, snappy: 2, zstd: 3, false: 0, true: 1 };
 const DEFAULT_RETRIES = 100;
 const DEFAULT_TIMEOUT_MS = 10000;
+const CONSTRUCTOR = [...OPEN, ...ENTRY];
 const URL_START = /^[a-z][a-z\d+]+:\/\//i;
 
 function openOptionsOf(options) {
@@ -30,7 +32,7 @@ function openOptionsOf(options) {
     compression: choice(options.compression ?? "lz4", "compression", COMPRESSIONS),
     memoryBudget:
       memoryBudget === undefined ? undefined : wholeNumber(memoryBudget, "memoryBudget"),
-    lockWait: wholeNumber(options.lockWait ?? 0, "lockWait"),
+    lockWait: milliseconds(options.lockWait ?? 0, "lockWait"),
     logArchive: logArchive === undefined ? "" : folder(logArchive, "logArchive"),
   };
 }
@@ -38,7 +40,7 @@ function openOptionsOf(options) {
 function connectOptionsOf(options) {
   const file = (name) => (options[name] === undefined ? "" : folder(options[name], name));
   return {
-    timeout: wholeNumber(options.replyTimeout ?? DEFAULT_TIMEOUT_MS, "replyTimeout"),
+    timeout: milliseconds(options.replyTimeout ?? DEFAULT_TIMEOUT_MS, "replyTimeout"),
     user: text(options.user ?? "", "user"),
     password: options.password === undefined ? undefined : text(options.password, "password"),
     tlsCaFile: file("tlsCaFile"),
@@ -67,7 +69,7 @@ class AshlarLevel extends Store {
 
   constructor(location, options) {
     const checked = folder(location, "the location");
-    checkOptions("open", options, OPEN);
+    checkCount("AshlarLevel", arguments, 2);
     super({
       createIfMissing: true,
       errorIfExists: true,
@@ -77,7 +79,7 @@ class AshlarLevel extends Store {
     this.#location = checked;
     this[kDatabase] = this;
     this[kHandle] = 0;
-    this[kWatch] = new DatabaseWatch();
+    checkConstructor(this, "open", options, CONSTRUCTOR);
   }
 
   get location() {
@@ -88,9 +90,11 @@ class AshlarLevel extends Store {
   async _open(options) {
     const settings = openOptionsOf(options);
     const connection = options.connect ? connectOptionsOf(options) : undefined;
-    const location = connection && URL_START.test(this.#location)
-      ? this.#location
-      : await this.#prepareFolder(options, settings);
+    const isServer = connection && URL_START.test(this.#location);
+    const unused = !connection && CONNECTION.find((name) => options[name] !== undefined);
+    if (unused) throw invalid(`${unused} is an option of connect()`);
+    if (isServer && options.errorIfExists) throw invalid("errorIfExists needs a folder");
+    const location = isServer ? this.#location : await this.#prepareFolder(options, settings);
     const handle = native.create();
     try {
       await (connection
@@ -116,15 +120,28 @@ class AshlarLevel extends Store {
   }
 
   begin(options) {
-    return this.#beginAttempt(-1, false, options);
+    return whenOpen(this, async () => {
+      const transaction = new Transaction(this, options, -1, false);
+      await transaction.open();
+      return transaction;
+    });
   }
 
   async transaction(body, options) {
     if (typeof body !== "function") throw invalid("the transaction's body must be a function");
-    const { retries = DEFAULT_RETRIES, ...settings } =
-      knownOptions(options, [...Transaction.OPTIONS, "retries"]);
-    return this.#retries.run((conflicts, isLast) => this.#attempt(conflicts, isLast, body, settings),
-      wholeNumber(retries, "retries"));
+    const retries = wholeNumber(options?.retries ?? DEFAULT_RETRIES, "retries");
+    const parent = scopeOf(this)?.transaction;
+    const attempt = (conflicts, isLast) => whenOpen(this, () => {
+      if (parent) requireOpen(parent);
+      return new Transaction(this, options, conflicts, isLast, parent)[kRun](body);
+    });
+    // After a conflict, only the outermost body can run again.
+    return parent ? attempt() : this.#retries.run(attempt, retries);
+  }
+
+  outside() {
+    if (this.status !== "opening") requireOpen(this);
+    return outsideView(this, this);
   }
 
   changes(options) {
@@ -204,37 +221,13 @@ class AshlarLevel extends Store {
     }
     return location;
   }
-
-  #beginAttempt(conflicts, isLast, options) {
-    return whenOpen(this, async () => {
-      const transaction = new Transaction(this, options, conflicts, isLast);
-      await transaction.open();
-      return transaction;
-    });
-  }
-
-  async #attempt(conflicts, isLast, body, settings) {
-    const transaction = await this.#beginAttempt(conflicts, isLast, settings);
-    try {
-      const result = await transaction[kWatch].runBody(body, transaction, conflicts > 0);
-      await transaction[kAwaitCalls]();
-      // Closing the database also ends the transaction, and then commit() must fail.
-      if (!transaction[kEndedByCaller]) await transaction.commit();
-      return result;
-    } catch (error) {
-      if (error?.code === "ASHLAR_CONFLICT") transaction[kWatch].explainConflict(error.message);
-      else await transaction[kCheckQueuedWrites]();
-      throw error;
-    } finally {
-      await transaction.close();
-    }
-  }
 }
 
 checkCalls(AshlarLevel);
 
 async function open(location, options) {
   checkCount("open", arguments, 2);
+  checkOptions("open", options, CONSTRUCTOR);
   const db = new AshlarLevel(location, options);
   try {
     await db.open();
@@ -248,10 +241,9 @@ async function open(location, options) {
   return db;
 }
 
-function connect(target, options) {
+async function connect(target, options) {
   checkCount("connect", arguments, 2);
-  if (typeof options !== "object") checkOptions("connect", options, OPEN);
-  const given = typeof options === "object" ? options : undefined;
+  const given = checkOptions("connect", options, CONSTRUCTOR);
   const isServer = target instanceof URL && target.protocol !== "file:";
   return open(isServer ? target.href : target, { ...given, connect: true });
 }
@@ -263,6 +255,8 @@ class MemoryLevel extends AshlarLevel {
   constructor(handle, encodings) {
     super(":memory:", encodings);
     this.#handle = handle;
+    Object.assign(this.supports,
+      { permanence: false, createIfMissing: false, errorIfExists: false });
   }
 
   async _open() {
@@ -275,7 +269,7 @@ class MemoryLevel extends AshlarLevel {
 async function memory(options) {
   checkCount("memory", arguments, 1);
   const { sizeLimit, memoryBudget, ...encodings } =
-    knownOptions(options, ["sizeLimit", "memoryBudget", "keyEncoding", "valueEncoding"]);
+    checkOptions("memory", options, ["sizeLimit", "memoryBudget", ...ENTRY]);
   const bytes = (value, name) => (value === undefined ? undefined : wholeNumber(value, name));
   const handle = native.create();
   try {
@@ -291,7 +285,7 @@ async function memory(options) {
 
 async function restoreBackup(backups, destination, options) {
   checkCount("restoreBackup", arguments, 3);
-  const number = wholeNumber(knownOptions(options, ["number"]).number ?? 0, "number");
+  const number = wholeNumber(checkOptions("restoreBackup", options, ["number"]).number ?? 0, "number");
   const [from, to] = [folder(backups, "the folder"), folder(destination, "the destination")];
   const handle = native.create();
   try {
@@ -302,10 +296,13 @@ async function restoreBackup(backups, destination, options) {
 }
 
 function newId() {
-  checkCount("newId", arguments, 0);
+  checkCallbackCount("newId", arguments, 0);
   return native.newId();
 }
 
-const words = (given) => native.words(text(given, "the text"));
+function words(given) {
+  checkCallbackCount("words", arguments, 1);
+  return native.words(typeof given === "string" ? given : text(given, "the text"));
+}
 
 module.exports = { AshlarLevel, connect, memory, newId, open, restoreBackup, words };

@@ -2,11 +2,11 @@
 "use strict";
 
 const native = require("./native");
-const { failure, invalid, knownOptions, text, textOrBytes } = require("./arguments");
+const { failure, text, textOrBytes } = require("./arguments");
 const { throwIfAborted, watchSignal } = require("./cursor");
 const { sourceOf, whenOpen } = require("./level");
+const { READER_CALLS, checkCalls } = require("./signatures");
 
-const OPTIONS = ["prefix", "after", "snapshot", "signal", "defer", "keyEncoding", "valueEncoding"];
 // By Change::Kind in include/ashlar/changes.h.
 const TYPES = ["put", "del", "clear", "collection", "piece"];
 
@@ -23,10 +23,7 @@ class ChangeFeed {
   #commits = this.#generate();
 
   constructor(db, options) {
-    const given = knownOptions(options, OPTIONS);
-    if (given.signal && typeof given.signal.addEventListener !== "function") {
-      throw invalid("signal must be an AbortSignal");
-    }
+    const given = options ?? {};
     this.#db = db;
     this.#signal = given.signal;
     this.#keyEncoding = db.keyEncoding(given.keyEncoding);
@@ -57,6 +54,10 @@ class ChangeFeed {
 
   async close() {
     await this.return();
+  }
+
+  [Symbol.asyncDispose]() {
+    return this.close();
   }
 
   #open(prefix, options) {
@@ -122,5 +123,6 @@ class ChangeFeed {
     }
   }
 }
+checkCalls(ChangeFeed, READER_CALLS);
 
 module.exports = { ChangeFeed };

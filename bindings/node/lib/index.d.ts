@@ -24,6 +24,11 @@ import {
 
 /** "disk" survives a power loss; "process" survives the end of the process. */
 export type Durability = "disk" | "process";
+/** Temporal's types by their tags, so that a program needs no declarations of Temporal. */
+type Tagged<Tag> = { readonly [Symbol.toStringTag]: Tag };
+/** Milliseconds, or a Temporal.Duration. */
+export type Duration = number | Tagged<"Temporal.Duration">;
+export type Instant = Date | Tagged<"Temporal.Instant" | "Temporal.ZonedDateTime">;
 export type Location = string | URL;
 /** The first bytes of the keys that a query or index covers. */
 export type Prefix = string | Uint8Array;
@@ -71,13 +76,13 @@ export interface OpenOptions extends AbstractOpenOptions {
   /** Reads the state at the time of opening, also beside a writer. */
   readOnly?: boolean | undefined;
   /** Milliseconds to wait for another writer to close the database. */
-  lockWait?: number | undefined;
+  lockWait?: Duration | undefined;
   /** A folder that keeps the WAL for point-in-time recovery. */
   logArchive?: Location | undefined;
   /** Shares the folder, or takes the location as a URL. The options below need it. */
   connect?: boolean | undefined;
   /** Milliseconds to wait for a process or server that does not answer; 0: no limit. */
-  replyTimeout?: number | undefined;
+  replyTimeout?: Duration | undefined;
   user?: string | undefined;
   password?: string | undefined;
   tlsCaFile?: Location | undefined;
@@ -96,7 +101,7 @@ export interface WriteOptions {
 
 export interface TtlOptions {
   /** Milliseconds until the entry expires. */
-  ttl?: number | undefined;
+  ttl?: Duration | undefined;
 }
 
 export interface PutOptions<K, V> extends AbstractPutOptions<K, V>, WriteOptions, TtlOptions {}
@@ -203,7 +208,7 @@ export interface TransactionOptions extends WriteOptions {
   isolation?: "serializable" | "snapshot" | undefined;
   readOnly?: boolean | undefined;
   /** Milliseconds after which every call fails with LEVEL_ABORTED. */
-  timeout?: number | undefined;
+  timeout?: Duration | undefined;
 }
 
 export interface ChangeOptions<K, V> {
@@ -239,7 +244,8 @@ export interface Commit<K = string, V = string> {
   changes: Array<Change<K, V>>;
 }
 
-export interface ChangeFeed<K = string, V = string> extends AsyncIterableIterator<Commit<K, V>> {
+export interface ChangeFeed<K = string, V = string>
+  extends AsyncIterableIterator<Commit<K, V>>, AsyncDisposable {
   /** Resumes after all commits that the feed has returned or passed over. */
   readonly token: string;
   /** Ends the iteration, also while it waits. Closing the database does the same. */
@@ -319,8 +325,9 @@ declare class Store<KDefault, VDefault>
   getCollection<T = string, K = KDefault>(key: K,
     options?: AbstractHasOptions<K> & { valueEncoding?: "utf8" | "buffer" }):
     Promise<Map<T, T> | T[] | Set<T> | Map<T, number> | undefined>;
-  /** `when` is a Date or milliseconds from now. Resolves to whether the key exists. */
-  expire<K = KDefault>(key: K, when: Date | number, options?: DelOptions<K>): Promise<boolean>;
+  /** A duration counts from now. Resolves to whether the key exists. */
+  expire<K = KDefault>(
+    key: K, when: Instant | Duration, options?: DelOptions<K>): Promise<boolean>;
   /** Removes the expiry. Resolves to whether the key exists. */
   persist<K = KDefault>(key: K, options?: DelOptions<K>): Promise<boolean>;
   /** The sum is a BigInt if the delta is one, or if it is not a safe integer. */
@@ -390,10 +397,15 @@ export declare class AshlarLevel<KDefault = string, VDefault = string>
   open(options?: OpenOptions): Promise<void>;
 
   begin(options?: TransactionOptions): Promise<Transaction<KDefault, VDefault>>;
-  /** Runs `body` and commits. After a conflict it runs again, by default up to 100 times. */
+  /**
+   * Runs `body` and commits. After a conflict it runs again, by default up to 100 times. The body's
+   * calls on the database join the transaction, and a nested transaction() is a savepoint.
+   */
   transaction<T>(
     body: (transaction: Transaction<KDefault, VDefault>) => T | Promise<T>,
     options?: TransactionOptions & { retries?: number }): Promise<T>;
+  /** A view of the database whose calls never join a transaction. */
+  outside(): this;
 
   /** The commits of all writers, in order. Iterating waits for the next one. */
   changes<K = KDefault, V = VDefault>(options?: ChangeOptions<K, V>): ChangeFeed<K, V>;
@@ -447,7 +459,7 @@ export declare function newId(): string;
 export type KeyPart = string | number | bigint | Date;
 
 /** Joins the parts with ":". Integers and times sort by value, and no string can forge a ":". */
-export declare function makeKey(first: KeyPart, ...rest: KeyPart[]): string;
+export declare function makeKey(first: KeyPart | Instant, ...rest: Array<KeyPart | Instant>): string;
 
 /** The parts of a key from makeKey(). An integer is a bigint only if a number cannot hold it. */
 export declare function splitKey(key: string): KeyPart[];

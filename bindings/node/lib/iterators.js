@@ -4,14 +4,21 @@
 const { AbstractIterator, AbstractKeyIterator, AbstractValueIterator } = require("abstract-level");
 const { failure } = require("./arguments");
 const { Cursor } = require("./cursor");
+const { READER_CALLS, checkCalls, checkCount } = require("./signatures");
 
 function iteratorClass(Base, take) {
-  return class extends Base {
+  class Checked extends Base {
     #cursor;
 
     constructor(db, options, cursor) {
       super(db, options);
       this.#cursor = cursor;
+      cursor.transaction?.attachResource(this);
+    }
+
+    next() {
+      if (arguments[0] === undefined) return super.next();
+      return Promise.try(checkCount, "next", arguments, 0);
     }
 
     // Not async, which saves a promise for each entry that is in the chunk.
@@ -35,8 +42,11 @@ function iteratorClass(Base, take) {
 
     async _close() {
       await this.#cursor.release(false);
+      this.#cursor.transaction?.detachResource(this);
     }
-  };
+  }
+  checkCalls(Checked, READER_CALLS);
+  return Checked;
 }
 
 const EntryIterator = iteratorClass(AbstractIterator, (cursor) => cursor.takeEntry());

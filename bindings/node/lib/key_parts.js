@@ -2,20 +2,18 @@
 // its kind: "s" for a string, "i" for an integer, and "t" for a time in milliseconds.
 "use strict";
 
-const { types } = require("node:util");
-const { invalid, text } = require("./arguments");
+const { instantOf, invalid, text } = require("./arguments");
 const native = require("./native");
-const { checkCount } = require("./signatures");
+const { checkCallbackCount } = require("./signatures");
 
 /** @param {unknown} part */
 function tagged(part) {
   if (typeof part === "string" && part.isWellFormed()) return `s${part}`;
   if (typeof part === "bigint" || Number.isSafeInteger(part)) return `i${part}`;
-  if (types.isDate(part) && part.getUTCFullYear() >= 1 && part.getUTCFullYear() <= 9999) {
-    return `t${part.getTime()}`;
-  }
+  const time = new Date(instantOf(part) ?? NaN);
+  if (time.getUTCFullYear() >= 1 && time.getUTCFullYear() <= 9999) return `t${time.getTime()}`;
   throw invalid("a part of a key is a well-formed string, a safe integer, a bigint, " +
-    "or a Date of the years 1 to 9999");
+    "or a Date or Temporal instant of the years 1 to 9999");
 }
 
 /** @param {string} part */
@@ -34,7 +32,7 @@ const makeKey = (first, ...rest) => native.joinKey([first, ...rest].map(tagged))
 
 /** @param {unknown} key */
 function splitKey(key) {
-  checkCount("splitKey", arguments, 1);
+  checkCallbackCount("splitKey", arguments, 1);
   return native.parseKey(text(key, "the key")).map(untagged);
 }
 

@@ -2,23 +2,20 @@
 "use strict";
 
 const { markAsUntransferable } = require("node:worker_threads");
-const { AbstractChainedBatch, AbstractLevel, AbstractSnapshot } = require("abstract-level");
+const { AbstractLevel, AbstractSnapshot } = require("abstract-level");
 const native = require("./native");
 const { failure, invalid, onDisk, ttlOf } = require("./arguments");
 const { BufferView, Cursor, boundsOf } = require("./cursor");
 const { FORMATS, withCheckedEncodings } = require("./encodings");
 const { EntryIterator, KeyIterator, ValueIterator } = require("./iterators");
+const { kDatabase, scopeOf, submit } = require("./joining");
 const { takingPrefixes } = require("./prefixes");
 const { Query } = require("./query");
-const { OPERATION, PUT, checkOptions } = require("./signatures");
+const { READER_CALLS, checkCalls } = require("./signatures");
 const { endsWithWildcard, kCheckWildcard, showWarnings } = require("./warnings");
 
 // The native handle of a database, transaction or snapshot.
 const kHandle = Symbol("handle");
-// The database that a transaction or snapshot belongs to, or the database itself.
-const kDatabase = Symbol("database");
-// The DatabaseWatch or TransactionWatch.
-const kWatch = Symbol("watch");
 
 // Small values of synchronous gets share slabs, like the Buffers of Node's own pool.
 const SLAB_BYTES = 16384;
@@ -54,11 +51,20 @@ class Snapshot extends AbstractSnapshot {
     await native.releaseSnapshot(this[kHandle]);
   }
 }
+checkCalls(Snapshot, READER_CALLS);
 
-// Returns the handle that a read with these options goes to.
+// The transaction that a call with these options goes to, if any.
+const transactionOf = (level, options) =>
+  (options?.snapshot ? undefined : scopeOf(level)?.transaction);
+
+// Returns the handle that a call with these options goes to.
 function sourceOf(level, options) {
   const snapshot = options?.snapshot;
-  if (snapshot === undefined || snapshot === null) return level[kHandle];
+  if (snapshot === undefined || snapshot === null) {
+    const transaction = transactionOf(level);
+    if (transaction) requireOpen(transaction);
+    return (transaction ?? level)[kHandle];
+  }
   if (snapshot[kDatabase] !== level) {
     throw invalid("the snapshot belongs to another database, or was passed to a transaction");
   }
@@ -66,46 +72,6 @@ function sourceOf(level, options) {
   snapshot.ref();
   snapshot.unref();
   return snapshot[kHandle];
-}
-
-// Returns the handle that a write to the encoded key goes to.
-function targetOf(level, key) {
-  level[kWatch].noteWrite(key);
-  return level[kHandle];
-}
-
-// Copies Buffers, so that the caller may reuse them before write().
-class ChainedBatch extends AbstractChainedBatch {
-  #operations = [];
-
-  constructor(db) {
-    super(db, { add: true });
-  }
-
-  /** @type {(key: any, value: any, options?: any) => this} */
-  put(key, value, options) {
-    if (typeof options !== "object") checkOptions("put", options, OPERATION, this.db);
-    return super.put(key, value, options);
-  }
-
-  _add(operation) {
-    checkOptions("batch", operation, OPERATION, this.db);
-    if (operation.type === "put") ttlOf(operation.ttl);
-    /** @param {string | Uint8Array | undefined} data */
-    const copy = (data) => (ArrayBuffer.isView(data) ? Buffer.from(data) : data);
-    operation.key = copy(operation.key);
-    operation.value = copy(operation.value);
-    this.#operations.push(operation);
-  }
-
-  _clear() {
-    this.#operations = [];
-  }
-
-  async _write(options) {
-    checkOptions("write", options, PUT, this.db);
-    return this.db._batch(this.#operations, options);
-  }
 }
 
 class Level extends takingPrefixes(AbstractLevel) {
@@ -120,7 +86,8 @@ class Level extends takingPrefixes(AbstractLevel) {
   }
 
   _get(key, options) {
-    return native.get(sourceOf(this, options), key, options.valueEncoding === "utf8");
+    return submit(this, () =>
+      native.get(sourceOf(this, options), key, options.valueEncoding === "utf8"));
   }
 
   _getSync(key, options) {
@@ -130,7 +97,8 @@ class Level extends takingPrefixes(AbstractLevel) {
   }
 
   _getMany(keys, options) {
-    return native.getMany(sourceOf(this, options), keys, options.valueEncoding === "utf8");
+    return submit(this, () =>
+      native.getMany(sourceOf(this, options), keys, options.valueEncoding === "utf8"));
   }
 
   async _has(key, options) {
@@ -138,16 +106,17 @@ class Level extends takingPrefixes(AbstractLevel) {
   }
 
   _hasMany(keys, options) {
-    return native.hasMany(sourceOf(this, options), keys);
+    return submit(this, () => native.hasMany(sourceOf(this, options), keys));
   }
 
   _put(key, value, options) {
-    return native.write(targetOf(this, key), onDisk(options), key, value, ttlOf(options.ttl));
+    return submit(this, () =>
+      native.write(sourceOf(this), onDisk(options), key, value, ttlOf(options.ttl)));
   }
 
   _del(key, options) {
-    const write = () => native.write(targetOf(this, key), onDisk(options), key);
-    return endsWithWildcard(key) ? whenOpen(this, write) : write(); // whenOpen() shows warnings
+    const write = () => native.write(sourceOf(this), onDisk(options), key);
+    return endsWithWildcard(key) ? whenOpen(this, write) : submit(this, write); // for warnings
   }
 
   [kCheckWildcard](stored, given) {
@@ -158,30 +127,26 @@ class Level extends takingPrefixes(AbstractLevel) {
 
   _batch(operations, options) {
     const writes = [];
+    let isOnDisk = onDisk(options);
     for (const operation of operations) {
       const ttl = operation.type === "put" ? ttlOf(operation.ttl ?? options.ttl) : undefined;
-      const key = this.#keyOf(operation);
-      this[kWatch].noteWrite(key);
-      writes.push(key, operation.value, ttl);
+      if (onDisk(operation)) isOnDisk = true;
+      writes.push(this.#keyOf(operation), operation.value, ttl);
     }
-    return native.writeMany(this[kHandle], onDisk(options), writes);
-  }
-
-  _chainedBatch() {
-    return new ChainedBatch(this);
+    return submit(this, () => native.writeMany(sourceOf(this), isOnDisk, writes));
   }
 
   _clear(options) {
     const { from, to } = boundsOf(options);
-    const { reverse, limit } = options;
-    this[kWatch].noteWrite();
-    return native.clear(sourceOf(this, options), onDisk(options), from, to, reverse, limit);
+    const { reverse, limit, snapshot } = options;
+    if (snapshot && scopeOf(this)) throw invalid("in a transaction, clear() takes no snapshot");
+    return submit(this, () =>
+      native.clear(sourceOf(this, options), onDisk(options), from, to, reverse, limit));
   }
 
   #cursor(options, query) {
-    const inTransaction = this[kDatabase] !== this;
-    const onRead = inTransaction ? (read) => this[kWatch].noteRead(read) : undefined;
-    return new Cursor(sourceOf(this, options), { ...options, inTransaction, onRead }, query);
+    const transaction = this[kDatabase] === this ? transactionOf(this, options) : this;
+    return new Cursor(sourceOf(this, options), { ...options, transaction }, query);
   }
 
   _iterator(options) {
@@ -200,11 +165,11 @@ class Level extends takingPrefixes(AbstractLevel) {
   }
 
   // abstract-level prefixes only the keys of its own sublevels. A transaction's batch may also name
-  // those of its database.
+  // those of its database, and a batch that has joined a transaction those of the transaction.
   #keyOf({ key, keyEncoding, sublevel }) {
     if (sublevel === undefined || sublevel === null) return key;
     const root = sublevel.db ?? sublevel;
-    if (root !== this && root !== this[kDatabase]) {
+    if (root !== this && root !== this[kDatabase] && root !== transactionOf(this)) {
       throw invalid("the sublevel belongs to another database or transaction");
     }
     return sublevel.prefixKey(key, keyEncoding, false);
@@ -219,11 +184,9 @@ function requireOpen(level) {
 async function whenOpen(level, action) {
   if (level.status === "opening") return level.deferAsync(() => whenOpen(level, action));
   requireOpen(level);
-  const result = await action();
-  if (level[kDatabase] === level) showWarnings(); // a transaction shows its own
+  const result = await submit(level, action);
+  if (!scopeOf(level)) showWarnings(); // a scope shows its own
   return result;
 }
 
-module.exports = {
-  Level, Snapshot, kDatabase, kHandle, kWatch, requireOpen, sourceOf, targetOf, whenOpen,
-};
+module.exports = { Level, Snapshot, kHandle, requireOpen, sourceOf, transactionOf, whenOpen };

@@ -57,7 +57,6 @@ interface Commit {
 // native/database_calls.cc
 export function takeWarnings(): { kind: number; problem: string; advice: string }[] | undefined;
 export function checkWildcard(source: Handle, stored: string, given: string): void;
-export function checkConflict(message: string, keys: Bytes[]): void;
 export function checkFolderPath(path: string): string;
 export function create(): Handle;
 export function open(database: Handle, path: string, settings: OpenSettings): Promise<void>;
@@ -96,7 +95,7 @@ export function releaseFeed(feed: Handle): void;
 
 // native/key_calls.cc
 export function get(source: Handle, key: Bytes, asText: boolean): Promise<Value>;
-export function getTextSync(source: Handle, key: Bytes): string | undefined;
+export function getTextSync(source: Handle, key: Bytes): Value;
 export function getBytesSync(source: Handle, key: Bytes, slab: Buffer,
   offset: number): number | Buffer | undefined;
 export function getMany(source: Handle, keys: Bytes[], asText: boolean): Promise<Value[]>;

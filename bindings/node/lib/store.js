@@ -2,24 +2,19 @@
 // counters, updates and queries.
 "use strict";
 
-const { isDeepStrictEqual, types } = require("node:util");
+const { isDeepStrictEqual } = require("node:util");
 const native = require("./native");
-const { checkDuration, failure, invalid, knownOptions, onDisk, text, textOrBytes, ttlOf } =
+const { choice, durationOf, failure, instantOf, invalid, onDisk, text, textOrBytes, ttlOf } =
   require("./arguments");
 const { throwIfAborted, watchSignal } = require("./cursor");
-const { parseJson } = require("./encodings");
+const { textOrBuffer } = require("./encodings");
 const { SyncIterator } = require("./iterators");
-const { Level, kDatabase, kWatch, requireOpen, sourceOf, targetOf, whenOpen } = require("./level");
+const { parseJson } = require("./json");
+const { Level, requireOpen, sourceOf, transactionOf, whenOpen } = require("./level");
 const { rangeOf } = require("./prefixes");
 const { Query, USES, groupingOf, updateText } = require("./query");
 const { showWarnings } = require("./warnings");
 
-const FIND_OPTIONS = [...Query.FIND_OPTIONS, "keyEncoding", "valueEncoding"];
-const DELETE_OPTIONS = [...Query.WRITE_OPTIONS, "inBatches"];
-const UPDATE_OPTIONS = [...DELETE_OPTIONS, "upsert", "upsertKey"];
-const FIND_ONE_OPTIONS = FIND_OPTIONS.filter((name) => name !== "limit");
-const UPDATE_ONE_OPTIONS = ["sort", "collation", "plan", "upsert", "upsertKey", "signal"];
-const BATCH_OPTIONS = ["inBatches", "job", "progress", "signal"];
 // By CollectionValue::Type in include/ashlar/collection.h: hash, list, set and sorted set.
 const COLLECTIONS = {
   1: (elements) => new Map(elements.map(({ member, value }) => [member, value])),
@@ -31,9 +26,6 @@ const COLLECTIONS = {
 // Without `update` it deletes. Resolves to the number of documents.
 async function runBatchJob(reader, update, { job, progress }) {
   if (job === "") throw invalid("the job's name is empty");
-  if (progress !== undefined && typeof progress !== "function") {
-    throw invalid("progress must be a function");
-  }
   await native.startBatchJob(reader, update, text(job ?? "", "job"));
   for (let reported = 0, isFinished = false; !isFinished;) {
     const { changed, finished } = await native.advanceBatchJob(reader);
@@ -74,7 +66,7 @@ class Store extends Level {
     this.#requireSyncWrites();
     const encodedValue = encodeValue(this, value, options);
     const encodedKey = encodeKey(this, key, options);
-    if (native.writeSync(targetOf(this, encodedKey), onDisk(options), encodedKey, encodedValue,
+    if (native.writeSync(sourceOf(this), onDisk(options), encodedKey, encodedValue,
       ttlOf(options?.ttl))) showWarnings();
     if (this.listenerCount("write") === 0) return;
     const valueEncoding = this.valueEncoding(options?.valueEncoding);
@@ -84,7 +76,7 @@ class Store extends Level {
   delSync(key, options) {
     this.#requireSyncWrites();
     const encodedKey = encodeKey(this, key, options);
-    if (native.writeSync(targetOf(this, encodedKey), onDisk(options), encodedKey)) showWarnings();
+    if (native.writeSync(sourceOf(this), onDisk(options), encodedKey)) showWarnings();
     if (this.listenerCount("write") > 0) this.#emitWrite({ type: "del", key, encodedKey }, options);
   }
 
@@ -120,7 +112,7 @@ class Store extends Level {
       if (encoding.commonName !== "json" || wanted === undefined) return false;
       // Equal values can differ as text, in white space or in the order of members.
       stored = await this.get(key, { keyEncoding: options?.keyEncoding, valueEncoding: "buffer" });
-      if (!stored || !isDeepStrictEqual(parseJson(String(stored)), JSON.parse(wanted))) return false;
+      if (!stored || !isDeepStrictEqual(parseJson(String(stored)), parseJson(wanted))) return false;
     }
   }
 
@@ -134,15 +126,16 @@ class Store extends Level {
 
   entriesSync(options) {
     requireOpen(this);
-    const inTransaction = this[kDatabase] !== this;
-    const range = { ...rangeOf(this, options), inTransaction };
+    const range = { ...rangeOf(this, options), transaction: transactionOf(this, options) };
     return new SyncIterator(this, sourceOf(this, range), range);
   }
 
   getCollection(key, options) {
     return whenOpen(this, async () => {
+      const asText = choice(options?.valueEncoding ?? "utf8", "valueEncoding",
+        { utf8: true, buffer: false });
       const found = await native.getCollection(sourceOf(this, options),
-        encodeKey(this, key, options), options?.valueEncoding !== "buffer");
+        encodeKey(this, key, options), asText);
       return found && COLLECTIONS[found.type](found.elements);
     });
   }
@@ -153,12 +146,10 @@ class Store extends Level {
 
   expire(key, when, options) {
     return this.#write(native.expire, key, options, () => {
-      const time = types.isDate(when) ? when.getTime() : when;
-      if (!Number.isFinite(time)) {
-        throw invalid("the expiry must be a Date or a number of milliseconds from now");
-      }
-      if (!types.isDate(when)) checkDuration(time);
-      return [time, !types.isDate(when)];
+      const instant = instantOf(when);
+      const time = instant ?? durationOf(when);
+      if (Number.isFinite(time)) return [time, instant === undefined];
+      throw invalid("the expiry must be a Date, a Temporal instant or a duration from now");
     });
   }
 
@@ -187,70 +178,64 @@ class Store extends Level {
   }
 
   find(prefix, filter = "", options) {
-    return this.#documents(new Query(prefix, filter, options, FIND_OPTIONS), options);
+    return this.#documents(new Query(prefix, filter, options), options);
   }
 
   async findOne(prefix, filter = "", options) {
-    const first = { ...knownOptions(options, FIND_ONE_OPTIONS), limit: 1 };
-    const [entry] = await this.find(prefix, filter, first).all();
+    const first = { ...options, limit: 1 };
+    const [entry] = await this.#documents(new Query(prefix, filter, first), first).all();
     return entry && pairOf(entry);
   }
 
   async findPage(prefix, filter, options) {
-    const query = new Query(prefix, filter ?? "", options, FIND_OPTIONS);
+    const query = new Query(prefix, filter ?? "", options);
     if (query.limit < 1) throw invalid("findPage needs a limit of at least 1");
     const entries = await this.#documents(query, options).all();
     return { entries, after: entries.length === query.limit ? query.resumeToken : undefined };
   }
 
   countWhere(prefix, filter = "", options) {
-    return this.#run(prefix, filter, options, Query.READ_OPTIONS, native.countWhere);
+    return this.#run(prefix, filter, options, native.countWhere);
   }
 
   async countBy(prefix, field, filter = "", options) {
-    return new Map(parseJson(await this.#run(prefix, filter, options, Query.READ_OPTIONS,
+    return new Map(parseJson(await this.#run(prefix, filter, options,
       (reader) => native.countBy(reader, text(field, "the field")))));
   }
 
   distinct(prefix, field, filter = "", options) {
-    return this.#run(prefix, filter, options, Query.READ_OPTIONS,
+    return this.#run(prefix, filter, options,
       (reader) => native.distinct(reader, text(field, "the field"))).then(parseJson);
   }
 
   group(prefix, grouping, filter = "", options) {
-    return this.#run(prefix, filter, options, Query.READ_OPTIONS,
+    return this.#run(prefix, filter, options,
       (reader) => native.group(reader, groupingOf(grouping))).then(parseJson);
   }
 
   async explain(prefix, filter = "", options) {
-    const plan = await this.#run(prefix, filter, options, Query.FIND_OPTIONS, native.explain);
+    const plan = await this.#run(prefix, filter, options, native.explain);
     return { text: plan.text, plan: JSON.parse(plan.json) };
   }
 
   updateWhere(prefix, filter, update, options) {
-    if (options?.inBatches) {
-      return this.#run(prefix, filter, options, BATCH_OPTIONS,
-        (reader) => runBatchJob(reader, updateText(update), options));
-    }
-    return this.#change(prefix, filter, options, UPDATE_OPTIONS,
-      (reader) => native.updateWhere(reader, updateText(update)));
+    return this.#change(prefix, filter, options, (reader) => (options?.inBatches
+      ? runBatchJob(reader, updateText(update), options)
+      : native.updateWhere(reader, updateText(update))));
   }
 
   async updateOne(prefix, filter, update, options) {
-    const changed = await this.#change(prefix, filter, options, UPDATE_ONE_OPTIONS,
+    const changed = await this.#change(prefix, filter, options,
       (reader) => native.updateOne(reader, updateText(update)));
     if (changed === undefined) return undefined;
     const keys = this.keyEncoding();
-    const key = keys.decode(keys.format === "utf8" ? String(changed.key) : changed.key);
+    const key = keys.decode(keys.format === "utf8" ? textOrBuffer(changed.key) : changed.key);
     return pairOf([key, parseJson(String(changed.value))]);
   }
 
   deleteWhere(prefix, filter, options) {
-    if (options?.inBatches) {
-      return this.#run(prefix, filter, options, BATCH_OPTIONS,
-        (reader) => runBatchJob(reader, undefined, options));
-    }
-    return this.#change(prefix, filter, options, DELETE_OPTIONS, native.deleteWhere);
+    return this.#change(prefix, filter, options, (reader) =>
+      (options?.inBatches ? runBatchJob(reader, undefined, options) : native.deleteWhere(reader)));
   }
 
   #requireSyncWrites() {
@@ -269,7 +254,7 @@ class Store extends Level {
   #write(call, key, options, operands) {
     return whenOpen(this, () => {
       const encodedKey = encodeKey(this, key, options);
-      return call(targetOf(this, encodedKey), onDisk(options), encodedKey, ...operands());
+      return call(sourceOf(this), onDisk(options), encodedKey, ...operands());
     });
   }
 
@@ -279,17 +264,17 @@ class Store extends Level {
     return super.iterator(withQuery);
   }
 
-  #change(prefix, filter, options, optionNames, call) {
-    return this.#run(prefix, filter, options, optionNames, (reader) => {
-      this[kWatch].noteWrite();
-      return call(reader);
-    }, USES.change);
+  #change(prefix, filter, options, call) {
+    if (typeof filter === "string" ? filter.trim() === "" : (filter ?? null) === null) {
+      throw invalid("the filter is missing; {} matches all documents");
+    }
+    return this.#run(prefix, filter, options, call, options?.inBatches ? USES.result : USES.change);
   }
 
   // Runs a query that has one result, which `call` gets from the native reader.
-  #run(prefix, filter, options, optionNames, call, use = USES.result) {
+  #run(prefix, filter, options, call, use = USES.result) {
     return whenOpen(this, async () => {
-      const query = new Query(prefix, filter, options, optionNames);
+      const query = new Query(prefix, filter, options);
       throwIfAborted(options?.signal);
       const reader = native.openQuery(sourceOf(this, options), query, use);
       let stopWatching;

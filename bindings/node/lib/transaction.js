@@ -1,188 +1,158 @@
 // A transaction is an abstract-level database of its own, so encodings, iterators and sublevels
-// work in it. Closing it rolls it back.
+// work in it. Closing it rolls it back. A nested one is a savepoint of its parent's native handle.
 "use strict";
 
-const { setImmediate: nextTurn } = require("node:timers/promises");
-const { types } = require("node:util");
 const native = require("./native");
-const { choice, failure, knownOptions, onDisk, text, wholeNumber } = require("./arguments");
-const { kDatabase, kHandle, kWatch, requireOpen, whenOpen } = require("./level");
+const { choice, invalid, milliseconds, onDisk, text } = require("./arguments");
+const { kDatabase, kScope, runInside, scopeOf } = require("./joining");
+const { kHandle, requireOpen, whenOpen } = require("./level");
+const { Scope } = require("./scope");
 const { checkCalls } = require("./signatures");
 const { Store, methodsOf } = require("./store");
-const { TransactionWatch } = require("./watch");
-const { showWarnings } = require("./warnings");
 
-/** @typedef {[boolean, boolean, boolean | undefined, number, number, boolean]} Settings */
-
-// Set by commit() and rollback().
-const kEndedByCaller = Symbol("endedByCaller");
-const kAwaitCalls = Symbol("awaitCalls");
-const kCheckQueuedWrites = Symbol("checkQueuedWrites");
-// For the calls that go on after a body has returned.
-const LONGEST_WAIT_MS = 10_000;
-const READS = ["get", "getMany", "has", "hasMany", "getCollection", "ttl", "count", "countWhere",
-  "distinct", "group", "explain", "savepoint", "getPath", "findOne", "countBy"];
-// A chained batch writes through _batch.
-const WRITES = ["put", "del", "batch", "_batch", "clear", "expire", "persist", "increment",
-  "update", "updateWhere", "deleteWhere", "add", "insert", "compareAndSet", "updateOne"];
-
-// A stack trace ends at a promise that several functions wait for, so the warnings come after it.
-async function withWarnings(call) {
-  const result = await call;
-  showWarnings();
-  return result;
-}
+const kRun = Symbol("run");
+let nestedTransactions = 0;
 
 class Transaction extends Store {
-  static OPTIONS = ["isolation", "readOnly", "durability", "sync", "timeout"];
   static #METHODS = methodsOf(Store, Transaction);
 
-  static {
-    for (const name of WRITES) {
-      this.prototype[name] = function (...args) {
-        const result = Store.prototype[name].apply(this, args);
-        return types.isPromise(result) ? this.#track(result) : result;
-      };
-    }
-    for (const name of READS) {
-      const read = this.prototype[name];
-      this.prototype[name] = function (...args) {
-        const result = read.apply(this, args);
-        this[kWatch].noteRead(result);
-        return withWarnings(result);
-      };
-    }
-  }
-
-  #handle;
-  /** @type {Settings} */
+  /** @type {Transaction | undefined} */
+  #parent;
+  /** @type {[boolean, boolean, boolean | undefined, number, number, boolean]} */
   #settings;
   #mayQueue;
-  #pendingWrites = new Set();
-  #unseenWrites; // those that were pending when the commit began, or have been called since
+  // Of a nested transaction's savepoint. The names of its own savepoints start with it.
+  #name = "";
+  // By savepoint: the number of events before it.
+  #eventCounts = new Map();
   #commits = false;
-  #commitError;
+  #committing;
 
-  constructor(db, options, conflicts, isLast) {
-    const given = knownOptions(options, Transaction.OPTIONS);
-    /** @type {Settings} */
-    const settings = [
-      choice(given.isolation ?? "serializable", "isolation",
-        { serializable: true, snapshot: false }),
-      Boolean(given.readOnly),
-      onDisk(given),
-      wholeNumber(given.timeout ?? 0, "timeout"),
-      conflicts,
-      isLast,
-    ];
-    super({ implicitSnapshots: false, additionalMethods: Transaction.#METHODS },
+  // `conflicts` is -1 for begin().
+  constructor(db, options, conflicts, isLast, parent) {
+    const isSerializable = choice(options?.isolation ?? "serializable", "isolation",
+      { serializable: true, snapshot: false });
+    if (parent && options?.isolation === "serializable" && !parent.#settings[0]) {
+      throw invalid("a serializable transaction cannot be nested in one with snapshot isolation");
+    }
+    const isReadOnly = Boolean(options?.readOnly);
+    const timeout = milliseconds(options?.timeout ?? 0, "timeout");
+    const settings = [isSerializable, isReadOnly, onDisk(options), timeout, conflicts, isLast];
+    const { permanence } = db.supports;
+    super({ implicitSnapshots: false, permanence, additionalMethods: Transaction.#METHODS },
       { keyEncoding: db.keyEncoding(), valueEncoding: db.valueEncoding() });
-    this.#settings = settings;
-    this.#mayQueue = conflicts >= 0 && !isLast;
+    this.#parent = parent;
+    this.#settings = parent ? parent.#settings : settings;
+    this.#mayQueue = parent ? parent.#mayQueue : conflicts >= 0 && !isLast;
+    if (parent) this.#name = `\0${nestedTransactions++}\0`;
     this[kDatabase] = db;
-    this[kWatch] = new TransactionWatch(db[kWatch], given);
-  }
-
-  // Every read and write asks for the handle.
-  get [kHandle]() {
-    this[kWatch].noteUse();
-    return this.#handle;
+    this[kScope] = new Scope(this, db, parent?.[kScope], isReadOnly, timeout);
   }
 
   async _open() {
     // An ended transaction cannot be reopened.
-    if (this.#handle !== undefined) requireOpen(this);
-    const handle = native.begin(this[kDatabase][kHandle], ...this.#settings);
-    this[kDatabase].attachResource(this);
-    this.#handle = typeof handle === "number" ? handle : await handle;
-  }
-
-  // A new sublevel holds back its calls until it has opened.
-  _sublevel(name, options) {
-    const sublevel = super._sublevel(name, options);
-    this[kWatch].noteRead(sublevel.open({ passive: true }));
-    return sublevel;
+    if (this[kHandle] !== undefined) requireOpen(this);
+    const handle = this.#parent?.[kHandle] ??
+      native.begin(this[kDatabase][kHandle], ...this.#settings);
+    (this.#parent ?? this[kDatabase]).attachResource(this);
+    this[kHandle] = typeof handle === "number" ? handle : await handle;
   }
 
   // Must not throw: abstract-level would then take the transaction to be open again.
   async _close() {
-    const byClosingDatabase = !this[kEndedByCaller] && this[kDatabase].status === "closing";
-    this[kWatch].end({ commits: this.#commits, byClosingDatabase });
-    const writes = await Promise.allSettled(this.#commits ? this.#unseenWrites : []);
-    this.#commitError = writes.find((write) => write.status === "rejected")?.reason;
+    const [scope, parent] = [this[kScope], this.#parent];
+    // The database may close during a commit.
+    if (this.#commits && !scope.failure && scope.pending.size > 0) await scope.drain();
+    const commits = this.#commits && !scope.failure;
     try {
-      await native.end(this.#handle, this.#commits && !this.#commitError);
+      if (!parent) await native.end(this[kHandle], commits);
+      else if (!commits && !scope.isReadOnly) await native.rollbackTo(this[kHandle], this.#name);
     } catch (error) {
-      this.#commitError = error;
+      scope.failure = error;
+      // The parent has writes that should have been undone.
+      if (parent) parent[kScope].failure ??= error;
     }
-    this[kDatabase].detachResource(this);
+    (parent ?? this[kDatabase]).detachResource(this);
+    if (parent && commits) scope.events.splice(0).forEach((emit) => parent[kScope].events.push(emit));
+    scope.end();
   }
 
-  // A call that was not awaited, as in forEach(async …), may lead to further ones. They belong to
-  // the transaction too, and it commits only if none of their writes has failed.
-  async [kAwaitCalls]() {
-    const { pendingReads } = this[kWatch];
-    const start = performance.now();
-    while (pendingReads.size + this.#pendingWrites.size > 0 && this.status === "open") {
-      if (performance.now() - start > LONGEST_WAIT_MS) {
-        await this.rollback();
-        throw failure("ASHLAR_INVALID_ARGUMENT",
-          "The transaction was rolled back, because calls that were not awaited did not end");
-      }
-      this.#unseenWrites ??= [...this.#pendingWrites];
-      await Promise.allSettled([...pendingReads, ...this.#pendingWrites]);
-      await nextTurn();
-    }
-  }
-
-  // A body's error or rollback may follow from a queued write that has failed. That is a conflict.
-  async [kCheckQueuedWrites]() {
+  // Runs the body and commits, or rolls back if it throws.
+  async [kRun](body) {
+    const scope = this[kScope];
+    await this.open();
+    scope.isInBody = true;
     try {
-      if (this.#mayQueue && this.status === "open") await native.confirmWrites(this.#handle);
+      if (this.#parent && !scope.isReadOnly) await native.savepoint(this[kHandle], this.#name);
+      const result = await runInside(scope, () => body(this));
+      if (!scope.isEndedByCaller && scope.pending.size > 0) await scope.drain();
+      // Closing the database also ends the transaction, and then commit() must fail.
+      await (scope.isEndedByCaller ? this.#committing?.catch(() => {}) : this.commit());
+      return result;
     } catch (error) {
-      if (error?.code === "ASHLAR_CONFLICT") throw error;
+      // The other branches of a Promise.all() must not go on outside the transaction.
+      await scope.drain();
+      if (error?.code !== "ASHLAR_CONFLICT") await this.#checkQueuedWrites();
+      throw error;
+    } finally {
+      await this.close();
+      scope.isInBody = false;
     }
   }
 
   async commit() {
-    if (this[kWatch].pendingReads.size > 0) await this[kAwaitCalls]();
+    if (scopeOf(this) !== this[kScope]) {
+      throw invalid("a nested transaction cannot commit the one around it");
+    }
     requireOpen(this);
-    this.#commits = true;
-    this.#unseenWrites ??= [...this.#pendingWrites];
-    this[kEndedByCaller] = true;
-    await this.close();
-    if (this.#commitError) throw this.#commitError;
+    this[kScope].isEndedByCaller = true;
+    return (this.#committing ??= this.#commit());
   }
 
   rollback() {
-    this[kEndedByCaller] = true;
-    return this.#mayQueue ? this[kCheckQueuedWrites]().finally(() => this.close()) : this.close();
+    this[kScope].isEndedByCaller = true;
+    if (this.#committing) return this.#committing.catch(() => {});
+    return this.#mayQueue ? this.#checkQueuedWrites().finally(() => this.close()) : this.close();
   }
 
   savepoint(name) {
-    return whenOpen(this, () => native.savepoint(this[kHandle], text(name, "the name")));
+    const { transaction, events } = scopeOf(this);
+    return whenOpen(this, async () => {
+      await native.savepoint(this[kHandle], transaction.#name + text(name, "the name"));
+      transaction.#eventCounts.set(name, events.length);
+    });
   }
 
   rollbackTo(name) {
-    return this.#track(
-      whenOpen(this, () => native.rollbackTo(this[kHandle], text(name, "the name"))));
+    const { transaction, events } = scopeOf(this);
+    return whenOpen(this, async () => {
+      await native.rollbackTo(this[kHandle], transaction.#name + text(name, "the name"));
+      events.splice(transaction.#eventCounts.get(name));
+    });
   }
 
-  // A write that fails without having been awaited must prevent the commit of the others. One that
-  // is refused at once stays pending for a turn of the event loop, so that commit() finds it.
-  async #track(write) {
-    this.#pendingWrites.add(write);
-    if (this.status === "open") this.#unseenWrites?.push(write);
+  async #commit() {
+    const scope = this[kScope];
+    this.#commits = true;
+    if (scope.pending.size > 0 && !scope.failure) await scope.drain();
+    await (scope.ending = this.close());
+    scope.ending = undefined;
+    if (scope.failure) throw scope.failure;
+    for (const emit of scope.events.splice(0)) emit();
+  }
+
+  // A body's error or rollback may follow from a queued write that has failed. That is a conflict,
+  // also for the transactions around it.
+  async #checkQueuedWrites() {
     try {
-      return await withWarnings(write);
+      if (this.#mayQueue && this.status === "open") await native.confirmWrites(this[kHandle]);
     } catch (error) {
-      if (this.status === "open") await nextTurn();
+      if (error?.code !== "ASHLAR_CONFLICT") return;
+      for (let outer = this[kScope].parent; outer; outer = outer.parent) outer.failure ??= error;
       throw error;
-    } finally {
-      this.#pendingWrites.delete(write);
     }
   }
 }
 checkCalls(Transaction);
 
-module.exports = { Transaction, kAwaitCalls, kCheckQueuedWrites, kEndedByCaller };
+module.exports = { Transaction, kRun };

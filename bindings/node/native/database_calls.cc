@@ -44,13 +44,6 @@ napi_value check_key(const Call& call) {
   return nullptr;
 }
 
-// (message, keys)
-napi_value explain_conflict(const Call& call) {
-  if (const auto warning = check_conflict(call[0].bytes(), call[1].byte_strings()))
-    keep_warnings({*warning});
-  return nullptr;
-}
-
 Options open_options(const Value& given) {
   Options options;
   if (!given["memoryBudget"].is_undefined())
@@ -270,7 +263,6 @@ std::span<const Export> database_exports() {
   static constexpr Export kExports[] = {
       {"takeWarnings", take_warnings},
       {"checkWildcard", check_key},
-      {"checkConflict", explain_conflict},
       {"checkFolderPath", check_path},
       {"create", create_store},
       {"open", open_store},

@@ -74,6 +74,12 @@ Status current_failure() {
   }
 }
 
+bool is_ascii(std::string_view bytes) {
+  unsigned char all = 0;
+  for (const char byte : bytes) all |= static_cast<unsigned char>(byte);
+  return all < 0x80;
+}
+
 bool Value::is_undefined() const {
   return result_of<napi_valuetype>(napi_typeof, env_, value_) == napi_undefined;
 }
@@ -181,6 +187,13 @@ napi_value Js::ascii(std::string_view characters) const {
 
 napi_value Js::buffer(std::string_view bytes) const {
   return result_of<napi_value>(napi_create_buffer_copy, env, bytes.size(), bytes.data(), nullptr);
+}
+
+napi_value Js::value(std::string_view bytes, bool as_text) const {
+  if (!as_text) return buffer(bytes);
+  napi_value result = text(bytes);
+  // Decoding replaces what is not UTF-8, so such bytes do not come back from the string.
+  return is_ascii(bytes) || Bytes(Value(env, result)).view() == bytes ? result : buffer(bytes);
 }
 
 napi_value Js::uint32_array(std::span<const uint32_t> numbers) const {

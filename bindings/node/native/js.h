@@ -46,6 +46,8 @@ void check(napi_status status);
 // Describes the exception that is being handled.
 Status current_failure();
 
+bool is_ascii(std::string_view bytes);
+
 // A JavaScript value, valid until the current callback returns.
 class Value {
  public:
@@ -95,9 +97,8 @@ struct Js {
   napi_value text(std::string_view utf8) const;
   napi_value ascii(std::string_view characters) const;
   napi_value buffer(std::string_view bytes) const;
-  napi_value value(std::string_view bytes, bool as_text) const {
-    return as_text ? text(bytes) : buffer(bytes);
-  }
+  // A Buffer also with `as_text`, if the bytes are not UTF-8.
+  napi_value value(std::string_view bytes, bool as_text) const;
   napi_value uint32_array(std::span<const uint32_t> numbers) const;
   napi_value object(std::initializer_list<std::pair<const char*, napi_value>> members) const;
   // An Error whose `code` names the status.

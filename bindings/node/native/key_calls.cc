@@ -68,7 +68,7 @@ napi_value get_now(const Call& call, Convert convert) {
 
 // (source, key)
 napi_value get_text_now(const Call& call) {
-  return get_now(call, [&](std::string_view value) { return call.js.text(value); });
+  return get_now(call, [&](std::string_view value) { return call.js.value(value, true); });
 }
 
 // (source, key, slab, offset) -> the size of the value, which was copied into the slab at that

@@ -11,12 +11,6 @@ constexpr std::size_t kChunkBytes = std::size_t{64} << 10;
 
 constexpr uint64_t kRowsOfOnePage = 100;
 
-bool is_ascii(std::string_view bytes) {
-  unsigned char all = 0;
-  for (const char byte : bytes) all |= static_cast<unsigned char>(byte);
-  return all < 0x80;
-}
-
 void add_entry(std::string_view key, std::string_view value, Chunk* chunk) {
   chunk->keys.add(key);
   chunk->values.add(value);

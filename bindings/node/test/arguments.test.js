@@ -2,11 +2,14 @@
 "use strict";
 
 const assert = require("node:assert/strict");
+const fs = require("node:fs");
 const { test } = require("node:test");
 const { setImmediate: nextTurn } = require("node:timers/promises");
+const { inspect } = require("node:util");
 const vm = require("node:vm");
 const ashlar = require("../lib");
-const { newFolder, withDatabase } = require("./support");
+const { RIGHT_CALLS, WHERE } = require("./right_calls");
+const { SMALL, newFolder, seededRandom, withDatabase } = require("./support");
 
 const messages = [];
 process.removeAllListeners("warning").on("warning", ({ message }) => messages.push(message));
@@ -16,6 +19,7 @@ let places = 0;
 async function outcomeOf(object, name, ...args) {
   const call = vm.runInThisContext(`async (object, name, args) => {
     const result = await object[name](...args);
+    if (name === "sublevel") await result.open(); // which refuses the options that no hook takes
     return typeof result?.all === "function" ? await result.all() : result;
   }`, { filename: `place${places++}.js` });
   const result = await call(object, name, args).catch((error) => error);
@@ -32,107 +36,202 @@ async function assertWarns(pattern, ...call) {
 }
 
 const inDatabase = (name, body) => test(name, withDatabase(body, { valueEncoding: "json" }));
-const WHERE = { age: 30 };
-const CHANGE = { $inc: { age: 1 } };
-// The arguments before the options.
-const RIGHT_CALLS = {
-  get: ["u:1"], getSync: ["u:1"], getMany: [["u:1"]], has: ["u:1"], hasMany: [["u:1"]],
-  getPath: ["u:1", "age"], getCollection: ["none"], ttl: ["u:1"], count: ["u:"],
-  put: ["u:1", WHERE], putSync: ["u:1", WHERE], add: ["u:", WHERE], insert: ["u:2", WHERE],
-  compareAndSet: ["n", 5, 6], increment: ["n", 2], update: ["u:1", CHANGE], del: ["u:1"],
-  delSync: ["u:1"], expire: ["u:1", 100_000], persist: ["u:1"], batch: [[]], clear: [],
-  iterator: [], keys: [], values: [], entriesSync: [], sublevel: ["s"],
-  find: ["u:", WHERE], findOne: ["u:", WHERE], findPage: ["u:", WHERE], explain: ["u:", WHERE],
-  countWhere: ["u:", WHERE], countBy: ["u:", "age", WHERE], distinct: ["u:", "age", WHERE],
-  group: ["u:", { by: "age" }, WHERE], updateWhere: ["u:", WHERE, CHANGE],
-  updateOne: ["u:", WHERE, CHANGE], deleteWhere: ["u:", WHERE],
-  open: [], snapshot: [], begin: [], transaction: [() => {}], changes: [], createIndex: ["i"],
-  dropIndex: ["i"], rebuildIndex: ["i"], indexes: [], batchJobs: [], removeBatchJob: ["j"],
-  sync: [], flush: [], compact: [], verify: [], statistics: [], approximateSize: ["a", "b"],
-  checkpoint: [newFolder()], backup: [newFolder()],
-};
+const INVALID = { code: "ASHLAR_INVALID_ARGUMENT" };
 
-inDatabase("extra, misspelt and swapped arguments are refused, warned of, or have an effect",
-  async (db) => {
-    assert.deepEqual(Object.keys(db.supports.additionalMethods).filter((name) => !RIGHT_CALLS[name]), []);
-    async function effectOf(name, args) {
-      await db.clear();
-      await db.batch().put("u:1", WHERE).put("n", 5).write();
-      const { result, warnings } = await outcomeOf(db, name, ...args);
-      if (result instanceof Error || warnings.length > 0) return "noticed";
-      return [result, await db.iterator().all()];
-    }
-    for (const [name, right] of Object.entries(RIGHT_CALLS)) {
-      for (const more of [[{ limt: 1 }], [1000], [() => {}], [undefined, "extra"]]) {
-        assert.equal(await effectOf(name, [...right, ...more]), "noticed", `${name} ${more}`);
+async function assertRefused(pattern, ...call) {
+  const { result } = await outcomeOf(...call);
+  assert.ok(result instanceof Error, `${call[1]}(${inspect(call.slice(2))}) was not refused`);
+  assert.match(result.message, pattern);
+  assert.doesNotMatch(result.message, /is not (a function|iterable)|Cannot read|Node-API/,
+    `${call[1]}(${inspect(call.slice(2))}): ${result.message}`);
+}
+
+// Values of a wrong type, by the type that is wanted.
+const NOTHING_TAKES = [Symbol("s"), () => {}, new Map([["a", 1]]), Promise.resolve(), /a/];
+const WRONG = {
+  flag: ["false", 0, 1, [], {}], number: ["5", true, NaN, -2, [5], {}, new Date()],
+  text: [5, true, {}, [{}], new Date()], key: [{}, ["a"], new Date(), Float32Array.of(1)],
+  object: ["a", 5, true, [], new Date()], filter: [5, true, [], new Date()], name: [5, true, [5]],
+};
+const OPTION_TYPES = {
+  flag: "reverse keys values sync fillCache upsert unique sparse wait ifNotExists readOnly defer inBatches",
+  number: "ttl limit skip retries timeout", key: "gt gte lt lte", filter: "where",
+  text: "prefix durability isolation plan collation after without upsertKey separator",
+  object: "snapshot signal sublevel", name: "sort fields keyEncoding valueEncoding",
+};
+const FOREIGN = ["start", "end", "expiresIn", "EX", "orderBy", "offset", "projection", "force"];
+// Options that a call needs, and the types of its other parameters.
+const NEEDED = { findPage: { limit: 1 }, createIndex: { fields: "age" } };
+const PARAMETERS = {
+  key: "get getSync has getCollection ttl put putSync insert compareAndSet del delSync persist",
+  "key text": "getPath", "key number": "increment", "key filter": "update", "key key": "approximateSize",
+  "text filter": "find findOne findPage explain countWhere deleteWhere",
+  "text text filter": "countBy distinct", "text object filter": "group",
+  "text filter filter": "updateWhere updateOne",
+  text: "count add sublevel createIndex dropIndex rebuildIndex removeBatchJob checkpoint backup",
+};
+const parametersOf = (name) =>
+  Object.entries(PARAMETERS).find(([, names]) => names.split(" ").includes(name))?.[0].split(" ") ?? [];
+
+test("each call refuses each extra, misspelt or mistyped argument", (t) => withDatabase(async (db) => {
+  const { random, pick } = seededRandom(t);
+  const wrong = (type) => pick([...WRONG[type], ...NOTHING_TAKES]);
+  const options = Object.entries(OPTION_TYPES).flatMap(([type, names]) =>
+    names.split(" ").map((name) => [name, type]));
+  function misspelt(name) {
+    const at = random(name.length);
+    const typo = name.slice(0, at) + pick(["q", name[at].repeat(2), "_"]) + name.slice(at + 1);
+    return pick([typo, name.toUpperCase()]);
+  }
+  async function check(level, calls) {
+    for (const [name, right] of Object.entries(calls).filter(([each]) => each in level)) {
+      const refuses = (...args) => assertRefused(/./, level, name, ...args);
+      const refusesOption = (option, value) => refuses(...right, { ...NEEDED[name], [option]: value });
+      for (const extra of [1000, true, [], ...NOTHING_TAKES]) await refuses(...right, extra);
+      await refuses(...right, NEEDED[name] ?? {}, pick(["extra", {}, 0, null]));
+      for (const option of FOREIGN) await refusesOption(option, pick([1, "a", true]));
+      for (const [option, type] of options) {
+        await refusesOption(misspelt(option), pick([1, "a", true]));
+        await refusesOption(option, wrong(type));
       }
-      for (let at = 0; at + 1 < right.length; at++) {
-        const swapped = right.with(at, right[at + 1]).with(at + 1, right[at]);
-        const effect = await effectOf(name, swapped);
-        if (effect === "noticed" || name === "approximateSize") continue;
-        assert.notDeepEqual(effect, await effectOf(name, right), name);
+      for (const [at, type] of (calls === RIGHT_CALLS ? parametersOf(name) : []).entries()) {
+        await refuses(...right.with(at, wrong(type)), NEEDED[name]);
       }
     }
+  }
+  assert.deepEqual(Object.keys(db.supports.additionalMethods).filter((name) => !RIGHT_CALLS[name]), []);
+  await db.batch().put("u:1", WHERE).put("n", 5).write();
+  const sublevel = db.sublevel("s", { valueEncoding: "json" });
+  await sublevel.put("u:1", WHERE);
+  const before = await db.iterator().all();
+  await check(db, RIGHT_CALLS);
+  await check(sublevel, RIGHT_CALLS);
+  await db.transaction(async (tx) => {
+    await check(tx, { ...RIGHT_CALLS, savepoint: ["s"], rollbackTo: ["s"], commit: [], rollback: [] });
+    await check(db, { put: RIGHT_CALLS.put, transaction: RIGHT_CALLS.transaction });
   });
+  for (const level of [db, sublevel]) await check(level.batch(), { put: ["k", 1], del: ["k"], clear: [] });
+  await check(db.iterator(), { next: [], nextv: [1], all: [], seek: ["a"], close: [] });
+  await check(db.snapshot(), { close: [] });
+  assert.deepEqual(await db.iterator().all(), before);
+}, { valueEncoding: "json" })());
+
+inDatabase("swapped arguments are refused, or have an effect", async (db) => {
+  async function effectOf(name, args) {
+    await db.clear();
+    await db.batch().put("u:1", WHERE).put("n", 5).write();
+    const { result, warnings } = await outcomeOf(db, name, ...args);
+    return result instanceof Error || warnings.length > 0 ? "noticed" : [result, await db.iterator().all()];
+  }
+  for (const [name, right] of Object.entries(RIGHT_CALLS)) {
+    for (let at = 0; at + 1 < right.length; at++) {
+      const effect = await effectOf(name, right.with(at, right[at + 1]).with(at + 1, right[at]));
+      if (effect === "noticed" || name === "approximateSize") continue;
+      assert.notDeepEqual(effect, await effectOf(name, right), name);
+    }
+  }
+});
 
 test("the package's functions check their arguments too", async () => {
-  for (const args of [[{ valueEncodng: "json" }], ["json"], [{}, "extra"]]) {
-    for (const name of ["open", "connect"]) {
-      await (await assertWarns(/ignores/, ashlar, name, newFolder(), ...args)).close();
-    }
+  const folder = newFolder();
+  for (const args of [[{ valueEncodng: "json" }], ["json"], [{}, "extra"], [{ readOnly: "no" }],
+    [{ timeout: 5 }]]) {
+    for (const name of ["open", "connect"]) await assertRefused(/takes|must be/, ashlar, name, folder, ...args);
+    await assertRefused(/takes/, ashlar, "memory", ...args);
+    await assertRefused(/takes/, ashlar, "restoreBackup", folder, folder, ...args);
   }
-  await assertWarns(/ignores/, ashlar, "newId", "user:");
-  assert.ok((await outcomeOf(ashlar, "words", ["a"])).result instanceof TypeError);
+  await assertRefused(/option of connect/, ashlar, "open", folder, { password: "secret" });
+  await assertRefused(/'readonly'/, new ashlar.AshlarLevel(folder, { readonly: true }), "put", "k", "v");
+  assert.equal(fs.existsSync(folder), false);
+  await assertRefused(/takes 0/, ashlar, "newId", "user:");
+  await assertRefused(/must be a string/, ashlar, "words", ["a"]);
+  await assertRefused(/takes 1/, ashlar, "words", "a", "en");
+  assert.deepEqual([["A b"].map(ashlar.words), ["a:b"].map(ashlar.splitKey)], [[["a", "b"]], [["a", "b"]]]);
+  assert.equal(new Set(Array.from({ length: 2 }, ashlar.newId)).size, 2);
+  await (await ashlar.open(folder, { ...SMALL, cacheSize: 1 << 20 })).close();
 });
 
-inDatabase("ignored options say what is taken, once for each place", async (db) => {
-  await assertWarns(/'stars'.*countWhere/, db, "count", "t:", { stars: 1 });
-  await assertWarns(/'expireIn'.*ttl/, db.sublevel("s"), "put", "k", "v", { expireIn: 1000 });
-  await assertWarns(/'expireIn'/, db, "batch", [{ type: "put", key: "k", value: 1, expireIn: 5 }]);
-  await assertWarns(/no integer/, db, "keys", { limit: "1" });
-  await assertWarns(/timestamp/, db, "put", "k", 1, { ttl: Date.now() + 1000 });
+inDatabase("a refusal says what the call takes", async (db) => {
+  await assertRefused(/'stars'.*countWhere/, db, "count", "t:", { stars: 1 });
+  await assertRefused(/batch\(\) deletes several/, db, "del", "a", "b");
+  await assertRefused(/'start'.*gte/, db, "keys", { start: "a", end: "b" });
+  await assertRefused(/'expiresIn'.*ttl/, db.sublevel("s"), "put", "k", "v", { expiresIn: 1000 });
+  await assertRefused(/'expiresIn'/, db, "batch", [{ type: "put", key: "k", value: 1, expiresIn: 5 }]);
+  await assertRefused(/'ttl'/, db, "batch", [{ type: "del", key: "k", ttl: 5 }]);
+  await assertRefused(/'valueEncoding'/, db.batch().put("k", 1), "write", { valueEncoding: "utf8" });
+  await assertRefused(/timestamp/, db, "put", "k", 1, { ttl: Date.now() + 1000 });
+  await assertRefused(/timestamp/, db, "expire", "k", Date.now() + 1000);
+  await assertRefused(/one key/, db.batch().del("a", "b"), "write");
+  await assertRefused(/counts documents/, db, "group", "", { values: { n: { $count: "age" } } });
+  await assertRefused(/utf8, buffer/, db, "getCollection", "k", { valueEncoding: "json" });
+  await assertRefused(/'ttl'/, db, "sublevel", "t", { ttl: 5 });
+  await assertRefused(/'cached'/, db.sublevel("t", { cached: true }), "get", "k");
+  assert.equal(await db.count(), 0);
   await db.transaction((tx) => assertWarns(/durability/, tx, "put", "k", 1, { sync: true }));
-  for (let i = 0; i < 3; i++) await db.put("k", 1, { expireIn: i });
-  await nextTurn();
-  assert.equal(messages.splice(0).length, 1);
-  db.on("write", () => {});
-  await assertWarns(null, db, "put", "k", 1, { forTheListener: true });
-  await assertWarns(/'expireIn'/, db, "put", "k", 1, { expireIn: 5 });
 });
 
-inDatabase("one options object serves several calls", async (db) => {
-  const options = { valueEncoding: "json", ttl: 60_000, sync: true, fillCache: false };
-  for (const level of [db, db.sublevel("s")]) {
-    await assertWarns(null, level, "put", "k", 1, options);
-    assert.equal(await assertWarns(null, level, "get", "k", options), 1);
-    await assertWarns(null, level, "keys", options);
-    await assertWarns(null, level, "del", "k", options);
+inDatabase("an option that promises what the call does not do is refused", async (db) => {
+  const { signal } = new AbortController();
+  for (const [name, options] of [["put", { upsert: false }], ["put", { snapshot: db.snapshot() }],
+    ["put", { signal }], ["get", { ttl: 5 }], ["del", { ttl: 5 }], ["clear", { prefix: "k", ttl: 5 }],
+    ["count", { keyEncoding: "hex" }], ["open", { valueEncoding: "utf8" }]]) {
+    await assertRefused(/has no option/, db, name, ...RIGHT_CALLS[name], options);
   }
-  await db.transaction((tx) => assertWarns(null, tx, "get", "k", options));
-  await assertWarns(/'ttl'/, db, "sublevel", "t", { ttl: 5 });
+});
+
+inDatabase("hooks and listeners get their own options", async (db) => {
+  const sublevel = db.sublevel("s");
+  const events = [];
+  sublevel.on("write", (operations) => events.push(...operations));
+  await sublevel.put("k", "1", { author: "ann" });
+  await sublevel.batch().del("k", { author: "bob" }).write();
+  assert.deepEqual(events.map(({ author }) => author), ["ann", "bob"]);
+  await assertRefused(/'expiresIn'/, sublevel, "put", "k", "1", { expiresIn: 5 });
+  await assertRefused(/'author'/, db, "put", "k", 1, { author: "ann" });
+  await sublevel.batch(events.slice(0, 1));
+  assert.equal(await sublevel.get("k"), "1");
   db.hooks.newsub.add(() => {});
-  await assertWarns(null, db, "sublevel", "t", { forTheHook: true });
+  await db.sublevel("t", { forTheHook: true }).put("k", "1");
 });
 
 inDatabase("clear takes the options of an iterator", async (db) => {
   await db.batch([..."abcdefg"].map((key) => ({ type: "put", key, value: 1 })));
-  await assert.rejects(db.clear({ keys: ["a"] }), { code: "ASHLAR_INVALID_ARGUMENT" });
-  await nextTurn();
-  messages.length = 0;
+  await assert.rejects(db.clear({ keys: ["a"] }), INVALID);
   await assertWarns(null, db, "clear", { keys: true, values: false, fillCache: false, limit: 5 });
   assert.deepEqual(await db.keys().all(), ["f", "g"]);
 });
 
-inDatabase("a shared option that would mislead a write is not ignored", async (db) => {
-  await assertWarns(/'upsert'/, db, "put", "k", 1, { upsert: false });
-  assert.equal(await assertWarns(null, db, "get", "k", { upsert: false }), 1);
-  await assertWarns(/'ttl'/, db, "clear", { gte: "a", lt: "b", ttl: 5000 });
-  for (const options of [{ ttl: 5000 }, { prefix: "k", ttl: 5000 }, { upsert: false }]) {
-    await assert.rejects(db.clear(options), { code: "ASHLAR_INVALID_ARGUMENT" });
+inDatabase("a scan's undefined bound is no bound", async (db) => {
+  for (const level of [db, db.sublevel("s")]) {
+    await level.batch().put("a", 1).put("z", 1).write();
+    for (const bound of ["gt", "gte", "lt", "lte", "prefix"]) {
+      assert.deepEqual(await level.keys({ [bound]: undefined }).all(), ["a", "z"]);
+      assert.equal((await level.values({ [bound]: undefined, keyEncoding: "json" }).all()).length, 2);
+    }
+    assert.deepEqual(await level.keys({ gte: null, gt: "a" }).all(), ["z"]);
   }
-  assert.equal(await db.get("k"), 1);
-  await nextTurn();
-  messages.length = 0;
+});
+
+inDatabase("a deletion or update without its filter or bound is refused", async (db) => {
+  const sublevel = db.sublevel("s");
+  await Promise.all([db.put("u:1", WHERE), sublevel.put("a", "1")]);
+  for (const missing of [undefined, null, "", Buffer.alloc(0)]) {
+    for (const range of [missing, { prefix: missing }, { gt: missing }, { gte: missing }]) {
+      for (const level of [db, sublevel]) await assert.rejects(level.clear(range), INVALID);
+    }
+  }
+  await assert.rejects(db.clear({ gte: "a", lt: undefined }), INVALID);
+  for (const missing of [undefined, null, "", " "]) {
+    for (const options of [undefined, { inBatches: true }]) {
+      await assert.rejects(db.deleteWhere("u:", missing, options), /filter is missing/);
+      await assert.rejects(db.updateWhere("u:", missing, { age: 1 }, options), /filter is missing/);
+    }
+    await assert.rejects(db.updateOne("u:", missing, { age: 1 }), /filter is missing/);
+  }
+  assert.deepEqual(await db.values().all(), [1, WHERE]);
+  assert.equal(await db.deleteWhere("u:", {}), 1);
+  await db.clear();
+  assert.equal(await db.count(), 0);
 });
 
 inDatabase("a key may end with a wildcard", async (db) => {
@@ -152,19 +251,6 @@ inDatabase("a key may end with a wildcard", async (db) => {
   }
 });
 
-test("a typed array that keeps its bytes does not warn", withDatabase(async (db) => {
-  const numbers = Float32Array.of(1.5, -2);
-  for (const valueEncoding of ["buffer", "view"]) {
-    await assertWarns(null, db, "put", "k", numbers, { valueEncoding });
-    assert.deepEqual(await db.get("k", { valueEncoding: "buffer" }), Buffer.from(numbers.buffer));
-  }
-  for (const bytes of [new TextEncoder().encode("é\ufffd"), Buffer.from("é\ufffd")]) {
-    await assertWarns(null, db, "put", "k", bytes);
-    assert.equal(await db.get("k"), "é\ufffd");
-  }
-  await assertWarns(/"buffer" for bytes/, db, "put", "k", numbers);
-}));
-
 inDatabase("clear refuses what would widen it", async (db) => {
   await db.put("b", 1);
   for (const args of [["a", "b"], [{ gte: "a", end: "b" }], [{ limit: "0" }], ["b", { limit: 0 }],
@@ -172,51 +258,6 @@ inDatabase("clear refuses what would widen it", async (db) => {
     await assert.rejects(db.clear(...args), { code: "ASHLAR_INVALID_ARGUMENT" });
   }
   assert.equal(await db.get("b"), 1);
-  await nextTurn();
-  messages.length = 0;
-});
-
-test("a value that changes on its way warns", withDatabase(async (db) => {
-  const json = { valueEncoding: "json" };
-  await assertWarns(/\[object Object\]/, db, "put", "k", { a: 1 });
-  const sublevel = db.sublevel("s");
-  await sublevel.open();
-  await assertWarns(/\[object Object\]/, sublevel, "put", "k", { a: 1 });
-  await assertWarns(/"buffer" for bytes/, db, "put", "k", Buffer.of(255));
-  await assertWarns(/in place of its options/, db.batch(), "put", "k", "v", 5000);
-  await assertWarns(/\[object Object\]/, db.batch(), "put", "k", { a: 1 }, { valueEncoding: "utf8" });
-  await assertWarns(/type Array/, db, "get", ["a", "b"]);
-  for (const value of [NaN, new Set([1]), new Map(), Promise.resolve(), Uint8Array.of(1)]) {
-    await assertWarns(/JSON cannot hold/, db, "put", "k", { value }, json);
-  }
-  await db.put("big:1", '{"id": 700000000000000123}');
-  await assertWarns(/700000000000000100/, db, "get", "big:1", json);
-  await assertWarns(/more digits/, db, "find", "big:");
-  await assertWarns(/more digits/, db, "distinct", "big:", "id");
-  const harmless = { text: "700000000000000123", us: 1767225600000000, third: 1 / 3, large: 1e20,
-    none: null, empty: {}, at: new Date(), long: ` 12345678901234567890 ${"a\n".repeat(3e6)}` };
-  await assertWarns(null, db, "put", "k", harmless, json);
-  await assertWarns(null, db, "get", "k", json);
-  await assertWarns(null, db, "put", "k", 5);
-}));
-
-inDatabase("the first conflict with the body's own write warns", async (db) => {
-  const charges = [() => db.increment("credit", -5),
-    () => db.transaction((tx) => tx.increment("credit", -5))];
-  for (const [n, charge] of charges.entries()) {
-    await db.put("credit", 100);
-    const body = vm.runInThisContext(`(charge) => async (tx) => { // ${n}
-      await tx.put("order", await tx.get("credit"));
-      await charge();
-    }`)(charge);
-    const { result, warnings } = await outcomeOf(db, "transaction", body, { retries: 0 });
-    assert.equal(result.code, "ASHLAR_CONFLICT");
-    assert.match(warnings.join(), /its own body/);
-  }
-  await Promise.all(Array.from({ length: 20 }, (_, n) => (n % 2 ? db.increment("n")
-    : db.transaction(async (tx) => tx.put("n", (await tx.get("n") ?? 0) + 1)))));
-  await nextTurn();
-  assert.deepEqual([await db.get("n"), messages], [20, []]);
 });
 
 inDatabase("a loop that feeds itself warns", async (db) => {

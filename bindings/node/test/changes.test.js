@@ -129,3 +129,12 @@ test("a feed waits for its database to open", async () => {
   const missing = new AshlarLevel(newFolder(), { createIfMissing: false });
   await assert.rejects(missing.changes().next(), { code: "LEVEL_DATABASE_NOT_OPEN" });
 });
+
+test("a feed closes at the end of `await using`", withDatabase(async (db) => {
+  let waiting;
+  {
+    await using feed = db.changes();
+    waiting = feed.next();
+  }
+  assert.equal((await waiting).done, true);
+}));

@@ -10,17 +10,18 @@ const { Worker } = require("node:worker_threads");
 const { open } = require("../lib");
 const { MODE, SMALL, newFolder, runScript, scriptOf, withDatabase, withTarget } =
   require("./support");
+const { RIGHT_CALLS } = require("./right_calls");
 
 const NOT_OPEN = { code: "LEVEL_DATABASE_NOT_OPEN" };
 
 test("every method fails after close()", withDatabase(async (db) => {
   await db.close();
-  const argumentsOf = { transaction: [() => {}], findPage: ["", "", { limit: 1 }] };
+  const argumentsOf = { ...RIGHT_CALLS, findPage: ["", "", { limit: 1 }] };
   const methods = ["get", "getSync", "put", "iterator", "snapshot",
     ...Object.keys(db.supports.additionalMethods)];
   assert.ok(methods.includes("createIndex") && methods.includes("putSync"));
   for (const name of methods) {
-    await assert.rejects(async () => db[name](...argumentsOf[name] ?? ["a", "b"]), NOT_OPEN, name);
+    await assert.rejects(async () => db[name](...argumentsOf[name]), NOT_OPEN, name);
   }
 }));
 

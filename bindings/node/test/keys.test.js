@@ -9,7 +9,7 @@ const { test } = require("node:test");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { pathToFileURL } = require("node:url");
 const { AshlarLevel, open, restoreBackup } = require("../lib");
-const { MODE, ON_SERVER, SMALL, newFolder, withDatabase } = require("./support");
+const { MODE, ON_SERVER, SMALL, newFolder, randomFrom, withDatabase } = require("./support");
 
 const INVALID = { code: "ASHLAR_INVALID_ARGUMENT" };
 const HOUR = 3600 * 1000;
@@ -17,15 +17,6 @@ const ONLY_OPEN = { skip: MODE !== "exclusive" && "only open() waits for the loc
 const ONLY_FOLDER = { skip: ON_SERVER && "needs a local folder" };
 const WITH_CLI = { skip: !process.env.ASHLAR_PROGRAM && "needs the CLI" };
 const hex = (data) => Buffer.from(data).toString("hex");
-
-// A linear congruential generator; returns integers below its argument.
-function randomFrom(seed) {
-  let state = seed;
-  return (below) => {
-    state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
-    return Math.floor((state / 2 ** 32) * below);
-  };
-}
 
 function entriesInRange(model, { gt, gte, lt, lte, reverse, limit }) {
   const entries = [...model].sort(([a], [b]) => (a < b ? -1 : 1)).filter(([key]) =>
@@ -50,6 +41,8 @@ async function compareWithModel(store, seed) {
       if (random(3) > 0) range[bound] = pick(MODEL_KEYS);
     }
     if (random(3) === 0) range.limit = random(4);
+    // clear() takes an empty bound that stands alone for a missing one.
+    if ((range.gt ?? range.gte) === "" && !("lt" in range)) range.lte ??= "ffffff";
     const expected = entriesInRange(model, range);
     const put = () => model.set(key, value);
     const del = () => model.delete(key);

@@ -15,7 +15,7 @@ const PAGE = fs.readFileSync(path.resolve(__dirname, "../../../docs/reference/NO
 const CALLS = PAGE.match(/```text\n.*?```/gs).join("\n").match(/[\w.]+\(.*?\)/g);
 // For `for await`, and for implementers of abstract-level.
 const PROTOCOL = ["constructor", "next", "return", "keyEncoding", "valueEncoding", "prefixKey",
-  "defer", "deferAsync", "attachResource", "detachResource"];
+  "defer", "deferAsync", "attachResource", "detachResource", "emit"];
 
 // Includes inherited methods, up to but not including those of `base`.
 function methods(receiver, type, base = Function.prototype) {

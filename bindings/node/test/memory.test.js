@@ -9,6 +9,7 @@ const { AshlarLevel, memory } = require("../lib");
 test("each database in memory is new, and ends when it is closed", async () => {
   const [db, other] = [await memory({ valueEncoding: "json" }), await memory()];
   assert.ok(db instanceof AshlarLevel);
+  assert.deepEqual([db.supports.permanence, db.sublevel("s").supports.permanence], [false, false]);
   await db.sublevel("users", { valueEncoding: "json" }).put("1", { age: 30 });
   assert.deepEqual(await db.values().all(), [{ age: 30 }]);
   assert.deepEqual(await other.keys().all(), []);

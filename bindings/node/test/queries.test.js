@@ -127,7 +127,7 @@ withUsers("queries in a transaction see its writes", async (db) => {
     await tx.put("user:4", { age: 50 });
     assert.deepEqual(await keysOf(tx.find("user:", "age > 40")), ["user:3", "user:4"]);
     assert.equal(await tx.deleteWhere("user:", "age > 40"), 2);
-    assert.equal(await db.count("user:"), 3);
+    assert.equal(await db.outside().count("user:"), 3);
   });
   assert.equal(await db.count("user:"), 2);
 });

@@ -2,6 +2,7 @@
 "use strict";
 
 const { spawn, spawnSync } = require("node:child_process");
+const { randomInt } = require("node:crypto");
 const { once } = require("node:events");
 const fs = require("node:fs");
 const net = require("node:net");
@@ -113,6 +114,23 @@ function withDatabase(body, options) {
   }, options);
 }
 
+// A linear congruential generator; returns integers below its argument.
+function randomFrom(seed) {
+  let state = seed;
+  return (below) => {
+    state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
+    return Math.floor((state / 2 ** 32) * below);
+  };
+}
+
+// The generator of a property test, with pick(). ASHLAR_SEED repeats a run.
+function seededRandom(t) {
+  const seed = Number(process.env.ASHLAR_SEED ?? randomInt(2 ** 32));
+  t.diagnostic(`ASHLAR_SEED=${seed}`);
+  const random = randomFrom(seed);
+  return { random, pick: (items) => items[random(items.length)] };
+}
+
 // The source of a script that calls `main` with the package and `args`.
 function scriptOf(main, ...args) {
   return `(${main})(require(${JSON.stringify(LIBRARY)}), ...${JSON.stringify(args)})`;
@@ -123,6 +141,6 @@ function runScript(main, ...args) {
 }
 
 module.exports = {
-  MODE, ON_SERVER, SMALL, TSC, keepFoldersInMemory, newFolder, runScript, scriptOf, startGateway,
-  startHolder, startServer, startServerWith, withDatabase, withTarget,
+  MODE, ON_SERVER, SMALL, TSC, keepFoldersInMemory, newFolder, randomFrom, runScript, scriptOf,
+  seededRandom, startGateway, startHolder, startServer, startServerWith, withDatabase, withTarget,
 };

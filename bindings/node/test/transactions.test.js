@@ -114,9 +114,10 @@ inDatabase("retries are limited, also when a body waits for another retry", asyn
     attempts++;
     await inner?.();
     await tx.increment("n");
-    await db.increment("n");
+    await db.outside().increment("n");
   };
-  const nested = () => assert.rejects(db.transaction(conflicting(), { retries: 1 }), CONFLICT);
+  const nested = () =>
+    assert.rejects(db.outside().transaction(conflicting(), { retries: 1 }), CONFLICT);
   await assert.rejects(db.transaction(conflicting(nested), { retries: 2 }), CONFLICT);
   assert.equal(attempts, 3 + 3 * 2);
 });

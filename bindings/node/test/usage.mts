@@ -1,6 +1,6 @@
 // Must compile under tsc --strict, as an ES module and as CommonJS. It is not run.
 import type { AbstractLevel } from "abstract-level";
-import { AshlarLevel, memory, open, restoreBackup, type Transaction } from "ashlar";
+import { AshlarLevel, makeKey, memory, open, restoreBackup, type Transaction } from "ashlar";
 
 interface User {
   name: string;
@@ -42,7 +42,13 @@ export async function use(): Promise<unknown[]> {
     // @ts-expect-error: only a put has a value
     changes[0].value;
   }
+  await using feed = db.outside().changes();
+  await db.outside().put(makeKey("user", Temporal.Now.instant()), alice,
+    { ttl: Temporal.Duration.from({ hours: 1 }) });
+  await db.expire(feed.token, Temporal.Now.zonedDateTimeISO());
 
+  // @ts-expect-error: a date has no zone
+  await db.expire("user:1", Temporal.Now.plainDateISO());
   // @ts-expect-error: the value is not a User
   db.putSync("user:1", 5);
   // @ts-expect-error: there is no such durability
