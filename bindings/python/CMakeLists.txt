@@ -77,7 +77,8 @@ foreach(mode guest server gateway)
     ${folder}/test_writing_loops.py ${folder}/test_turns.py ${folder}/test_pages.py
     ${folder}/test_query_conflicts.py)
   if(NOT mode STREQUAL "gateway")  # where each test starts a cluster
-    list(APPEND sample ${folder}/test_queries.py ${folder}/test_warnings.py)
+    list(APPEND sample ${folder}/test_queries.py ${folder}/test_warnings.py
+      ${folder}/test_joining.py)
   endif()
   ashlar_pytest(python-${mode} ${sample})
   ashlar_pytest(python-${mode}-long ${folder})
@@ -88,7 +89,7 @@ endforeach()
 
 # More examples and rounds, more web servers, and packaging from source.
 foreach(name applications asyncio batches batches_at_scale hot_keys json model orders pages
-    processes packaging same_bodies same_everywhere)
+    processes properties packaging same_bodies same_everywhere)
   ashlar_pytest(python-${name}-long ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_${name}.py)
   set_tests_properties(python-${name}-long PROPERTIES TIMEOUT 3000 LABELS long
     ENVIRONMENT "${environment};ASHLAR_SCALE=20")

@@ -27,8 +27,9 @@ from ._errors import (
     WrongTypeError)
 from ._keys import make_key, split_key
 from ._records import BackupInfo, BatchJobInfo, Explanation, IndexInfo, Pair
-from ._store import MISSING, Batch, Store
+from ._store import Batch, Store
 from ._transactions import Snapshot, Transaction
+from ._types import MISSING
 from ._warnings import (
     ArgumentWarning, ComparisonWarning, ConnectWarning, PathWarning, TransactionWarning)
 

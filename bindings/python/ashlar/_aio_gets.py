@@ -8,7 +8,7 @@ from typing import Any
 from . import _store
 from ._aio_workers import Runner
 from ._native import Cancellation
-from ._types import Key
+from ._types import MISSING, Key
 
 # So many gets run alone, where they neither wait for a turn of the loop nor for another's shard.
 SINGLE_GETS = 4
@@ -32,7 +32,7 @@ class SharedGets:
         made = Cancellation()
         if len(self._single) >= SINGLE_GETS:
             if (value := await self._join_round(store, key)) is not RUN_ALONE:
-                return default if value is _store.MISSING else value
+                return default if value is MISSING else value
         self._single.add(made)
         try:
             return await self._runner.run(lambda: store.get(key, default), made=made)
@@ -59,7 +59,7 @@ class SharedGets:
         values = [RUN_ALONE] * len(keys)
         try:
             with contextlib.suppress(Exception):  # each get then raises its own
-                values = await self._runner.run(lambda: store._get_many(keys, _store.MISSING, True))
+                values = await self._runner.run(lambda: store._get_many(keys, MISSING, True))
         finally:
             for (_, result), value in zip(gets, values):
                 if not result.cancelled():

@@ -12,9 +12,8 @@ from typing import Any, TypeVar
 from . import _changes, _native
 from ._aio_workers import Opening, Pool, Runner, SerialQueue, Wrapper
 from ._changes import ChangeSet
-from ._errors import AbortedError, ClosedError, InvalidArgumentError
-from ._types import Duration
-from ._warnings import ArgumentWarning, warn
+from ._errors import AbortedError, ClosedError
+from ._types import Duration, natural
 
 T = TypeVar("T")
 
@@ -53,7 +52,7 @@ class RowBuffer:
             self.error = error
 
     def resume_token(self) -> str | None:
-        token = None if self._cursor is None else self._cursor.resume_token()
+        token = self.open().resume_token()
         if token is not None and self.rows:
             raise AbortedError("the cursor has no resume token after a cancelled or failed read")
         return token
@@ -77,11 +76,10 @@ class Cursor(Wrapper, AsyncIterator[T]):
         self._is_closed = False
 
     def __bool__(self) -> bool:
-        if self._blocking._cursor is not None:
-            return bool(self._blocking._cursor)
-        warn("a cursor that has not been read is always true; test `await db.find_one(...)`, or "
-             "`await cursor.to_list()`", ArgumentWarning)
-        return True
+        if self._blocking._cursor is None:
+            raise TypeError("a cursor that has not been read is neither true nor false; test "
+                            "`await db.find_one(...)` or `await cursor.to_list()`")
+        return bool(self._blocking._cursor)
 
     async def __aenter__(self) -> Cursor[T]:
         await self._runner.run(self._blocking.open)
@@ -105,9 +103,8 @@ class Cursor(Wrapper, AsyncIterator[T]):
     async def to_list(self, length: int | None = None) -> list[T]:
         """Return the next `length` rows, or all. This is faster than `async for`."""
         rows: list[Any] = []
-        buffered, wanted = self._blocking.rows, math.inf if length is None else length
-        if wanted < 0:
-            raise InvalidArgumentError("length must not be negative")
+        buffered = self._blocking.rows
+        wanted = math.inf if length is None else natural("length", length)
         try:
             while len(rows) < wanted and await self._fill(wanted - len(rows)):
                 while buffered and len(rows) < wanted:

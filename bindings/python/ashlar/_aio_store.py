@@ -2,14 +2,15 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Coroutine, Iterable
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
 
 from . import _documents, _native, _store
 from ._aio_gets import SharedGets
 from ._aio_iterators import Cursor
-from ._aio_workers import Runner, Wrapper, threaded
-from ._types import Durability, Duration, Key
+from ._aio_workers import Runner, Wrapper, Writes
+from ._blocks import surrounding
+from ._types import MISSING, Bound, Durability, Duration, Key, flag
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -17,35 +18,68 @@ T = TypeVar("T")
 P = ParamSpec("P")
 
 
+def joining(method: Callable[Concatenate[Any, P], T], writes: Writes = None
+            ) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:
+    """Turns a method of a blocking store into a coroutine method of Store."""
+    async def call(self: Store[Any, Any], /, *arguments: P.args, **options: P.kwargs) -> T:
+        return await self._run(lambda store: method(store, *arguments, **options), writes)
+
+    functools.update_wrapper(call, method)
+    return call
+
+
 class Store(Wrapper, Generic[K, V]):
     """The calls of ashlar.Store as coroutines, without its operators."""
 
     _blocking: _store.Store[K, V]
     _gets: SharedGets | None = None
+    _block_key: object = None  # that of its database, if its calls may join a transaction
 
     def __init__(self, blocking: _store.Store[K, V], runner: Runner, reads_ahead: bool) -> None:
         """A transaction that may write to the next key must not read ahead."""
         super().__init__(blocking, runner)
         self._reads_ahead = reads_ahead
 
-    add = threaded(_documents.Documents.add)
-    insert = threaded(_documents.Documents.insert)
-    exists = threaded(_documents.Documents.exists)
-    delete = threaded(_documents.Documents.delete)
-    count = threaded(_documents.Documents.count)
-    get_collection = threaded(_documents.Documents.get_collection)
-    update = threaded(_documents.Documents.update)
-    delete_range = threaded(_documents.Documents.delete_range)
-    clear = threaded(_documents.Documents.clear)
-    increment = threaded(_documents.Documents.increment)
-    compare_and_set = threaded(_documents.Documents.compare_and_set)
-    setdefault = threaded(_documents.Documents.setdefault)
-    ttl = threaded(_documents.Documents.ttl)
-    expire = threaded(_documents.Documents.expire)
-    persist = threaded(_documents.Documents.persist)
+    add = joining(_documents.Documents.add, "data")
+    insert = joining(_documents.Documents.insert, "data")
+    exists = joining(_documents.Documents.exists)
+    delete = joining(_documents.Documents.delete, "data")
+    count = joining(_documents.Documents.count)
+    get_collection = joining(_documents.Documents.get_collection)
+    update = joining(_documents.Documents.update, "data")
+    delete_range = joining(_documents.Documents.delete_range, "data")
+    clear = joining(_documents.Documents.clear, "data")
+    increment = joining(_documents.Documents.increment, "data")
+    compare_and_set = joining(_documents.Documents.compare_and_set, "data")
+    setdefault = joining(_documents.Documents.setdefault, "data")
+    ttl = joining(_documents.Documents.ttl)
+    expire = joining(_documents.Documents.expire, "data")
+    persist = joining(_documents.Documents.persist, "data")
+
+    def _target(self) -> tuple[Any, Runner]:
+        """Return the blocking store for a call, and its runner.
+
+        The choice is made on the event loop, because a block may end before a thread is free.
+        """
+        if self._block_key is None or (transaction := surrounding(self._block_key)) is None:
+            return self._blocking, self._runner
+        return (transaction if isinstance(self, Documents) else transaction.raw,
+                transaction._queue or self._runner)
+
+    def _run(self, call: Callable[[_store.Store[K, V]], T],
+             writes: Writes = None) -> Coroutine[Any, Any, T]:
+        store, runner = self._target()
+        # A transaction's queue orders its calls, and only its commit changes the database.
+        return runner.run(lambda: call(store), writes=writes if runner.follows_cancelled else None)
+
+    def _cursor(self, open_cursor: Callable[[_store.Store[K, V]], _native.Cursor[T]],
+                reads_ahead: bool = True) -> Cursor[T]:
+        store, runner = self._target()
+        return Cursor(lambda: open_cursor(store), runner,
+                      reads_ahead and self._reads_ahead and store is self._blocking)
 
     def __aiter__(self) -> Cursor[K]:
-        return Cursor(self._blocking.__iter__, self._runner, self._reads_ahead)
+        return self._cursor(lambda store: store.__iter__())
 
     @overload
     async def get(self, key: Key) -> V | None: ...
@@ -53,9 +87,9 @@ class Store(Wrapper, Generic[K, V]):
     async def get(self, key: Key, default: T) -> V | T: ...
 
     async def get(self, key: Key, default: Any = None) -> Any:
-        if self._gets is not None:
+        if self._gets is not None and self._target()[0] is self._blocking:
             return await self._gets.get(self._blocking, key, default)
-        return await self._runner.run(lambda: self._blocking.get(key, default))
+        return await self._run(lambda store: store.get(key, default))
 
     @overload
     async def get_many(self, keys: Iterable[Key]) -> list[V | None]: ...
@@ -63,50 +97,53 @@ class Store(Wrapper, Generic[K, V]):
     async def get_many(self, keys: Iterable[Key], default: T) -> list[V | T]: ...
 
     async def get_many(self, keys: Iterable[Key], default: Any = None) -> list[Any]:
-        return await self._runner.run(lambda: self._blocking.get_many(keys, default))
+        return await self._run(lambda store: store.get_many(keys, default))
 
     @overload
     async def pop(self, key: Key) -> V: ...
     @overload
     async def pop(self, key: Key, default: T) -> V | T: ...
 
-    async def pop(self, key: Key, default: Any = _store.MISSING) -> Any:
-        return await self._runner.run(lambda: self._blocking.pop(key, default))
+    async def pop(self, key: Key, default: Any = MISSING) -> Any:
+        return await self._run(lambda store: store.pop(key, default), "data")
 
     async def set(self, key: Key, value: V, ttl: Duration | None = None,
                   durability: Durability | None = None) -> None:
-        await self._runner.run(lambda: self._blocking.set(key, value, ttl, durability))
+        await self._run(lambda store: store.set(key, value, ttl, durability), "data")
 
     async def keys(self, prefix: Key = "", *, reverse: bool = False,
                    limit: int | None = None) -> list[K]:
-        cursor: Cursor[K] = Cursor(lambda: self._blocking._prefix(prefix, reverse, limit, True),
-                                   self._runner, True)
+        store: _store.Store[K, V]
+        store, runner = self._target()
+        cursor: Cursor[K] = Cursor(
+            lambda: store._prefix(prefix, flag("reverse", reverse), limit, True), runner, True)
         return await cursor.to_list()
 
     def items(self, prefix: Key = "", *, reverse: bool = False,
               limit: int | None = None) -> Cursor[tuple[K, V]]:
-        return Cursor(lambda: self._blocking.items(prefix, reverse=reverse, limit=limit),
-                      self._runner, self._reads_ahead)
+        return self._cursor(lambda store: store.items(prefix, reverse=reverse, limit=limit))
 
     def values(self, prefix: Key = "", *, reverse: bool = False,
                limit: int | None = None) -> Cursor[V]:
-        return Cursor(lambda: self._blocking.values(prefix, reverse=reverse, limit=limit),
-                      self._runner, self._reads_ahead)
+        return self._cursor(lambda store: store.values(prefix, reverse=reverse, limit=limit))
 
     def range(self, start: Key | None = None, stop: Key | None = None, *, reverse: bool = False,
               limit: int | None = None) -> Cursor[tuple[K, V]]:
-        return Cursor(lambda: self._blocking.range(start, stop, reverse=reverse, limit=limit),
-                      self._runner, self._reads_ahead)
+        return self._cursor(lambda store: store.range(start, stop, reverse=reverse, limit=limit))
 
     def batch(self, *, durability: Durability | None = None) -> Batch[V]:
         """Collect writes, to be applied atomically at the end of an `async with` block."""
-        return Batch(self._blocking.batch(durability=durability), self._runner)
+        return Batch(self._blocking.batch(durability=durability), self)
 
 
 class Batch(Wrapper, Generic[V]):
     """Writes that take effect together. Only write() is a coroutine."""
 
     _blocking: _store.Batch[V]
+
+    def __init__(self, blocking: _store.Batch[V], store: Store[Any, V]) -> None:
+        super().__init__(blocking, store._runner)
+        self._store = store
 
     def __len__(self) -> int:
         return len(self._blocking)
@@ -126,7 +163,7 @@ class Batch(Wrapper, Generic[V]):
     def delete(self, key: Key) -> None:
         self._blocking.delete(key)
 
-    def delete_range(self, start: Key | None, stop: Key | None) -> None:
+    def delete_range(self, start: Bound, stop: Bound) -> None:
         self._blocking.delete_range(start, stop)
 
     async def write(self) -> None:
@@ -134,7 +171,7 @@ class Batch(Wrapper, Generic[V]):
         batch = self._blocking
         writes, batch._writes = tuple(batch._writes), []  # other tasks may add more meanwhile
         try:
-            await self._runner.run(lambda: batch._store._write(writes, batch._durability))
+            await self._store._run(lambda store: store._write(writes, batch._durability), "data")
         except BaseException:
             batch._writes[:0] = writes
             raise
@@ -143,8 +180,7 @@ class Batch(Wrapper, Generic[V]):
 def query(method: Callable[Concatenate[Any, P], _native.Cursor[T]], *,
           reads_ahead: bool = True) -> Callable[Concatenate[Any, P], Cursor[T]]:
     def call(self: Documents, /, *arguments: P.args, **options: P.kwargs) -> Cursor[T]:
-        return Cursor(lambda: method(self._blocking, *arguments, **options), self._runner,
-                      reads_ahead and self._reads_ahead)
+        return self._cursor(lambda store: method(store, *arguments, **options), reads_ahead)
 
     functools.update_wrapper(call, method)
     return call
@@ -159,19 +195,20 @@ class Documents(Store[str, Any]):
     find = query(_documents.Documents.find, reads_ahead=False)
     distinct = query(_documents.Documents.distinct)
     group = query(_documents.Documents.group)
-    explain = threaded(_documents.Documents.explain)
-    find_one = threaded(_documents.Documents.find_one)
-    update_one = threaded(_documents.Documents.update_one)
-    count_by = threaded(_documents.Documents.count_by)
-    count_where = threaded(_documents.Documents.count_where)
-    update_where = threaded(_documents.Documents.update_where)
-    delete_where = threaded(_documents.Documents.delete_where)
-    get_path = threaded(_documents.Documents.get_path)
-    patch = threaded(_documents.Documents.patch)
+    explain = joining(_documents.Documents.explain)
+    find_one = joining(_documents.Documents.find_one)
+    update_one = joining(_documents.Documents.update_one, "data")
+    count_by = joining(_documents.Documents.count_by)
+    count_where = joining(_documents.Documents.count_where)
+    update_where = joining(_documents.Documents.update_where, "data")
+    delete_where = joining(_documents.Documents.delete_where, "data")
+    get_path = joining(_documents.Documents.get_path)
+    patch = joining(_documents.Documents.patch, "data")
 
     @functools.cached_property
     def raw(self) -> Store[bytes, bytes]:
         """The same data, with keys and values as bytes."""
         raw = Store(self._blocking.raw, self._runner, self._reads_ahead)
         raw._gets = None if self._gets is None else SharedGets(self._runner)
+        raw._block_key = self._block_key
         return raw

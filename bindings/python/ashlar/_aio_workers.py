@@ -11,7 +11,7 @@ import sys
 import threading
 from collections.abc import Callable, Coroutine, Generator
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
+from typing import Any, Concatenate, Generic, Literal, ParamSpec, TypeVar
 
 from ._native import Cancellation
 from ._warnings import AWAITING, calling_place
@@ -19,6 +19,11 @@ from ._warnings import AWAITING, calling_place
 P = ParamSpec("P")
 T = TypeVar("T")
 ResourceT = TypeVar("ResourceT", bound="contextlib.AbstractAsyncContextManager[Any]")
+# What a call changes. Building an index takes long, so only other calls on indexes wait for it.
+Writes = Literal["data", "indexes"] | None
+# For the future of each write that a thread is running: its process, what it changes, and a lock
+# that the thread holds until the write has ended.
+RunningWrites = dict["asyncio.Future[None]", tuple[int, Writes, "threading.Lock"]]
 
 
 def post(loop: asyncio.AbstractEventLoop, callback: Callable[..., object], *arguments: Any) -> None:
@@ -34,6 +39,12 @@ def wake(future: asyncio.Future[None], results: list[Any]) -> None:
 
 
 class Runner:
+    """Runs calls. Each comes after the writes of its database that were cancelled before it."""
+
+    running_writes: RunningWrites
+    # False in a transaction, which may hold the write turn that a cancelled write waits for.
+    follows_cancelled = True
+
     def submit(self, job: Callable[[], object]) -> None:
         """Start a job that raises no exception."""
         raise NotImplementedError
@@ -47,7 +58,7 @@ class Runner:
         self.submit(job)
 
     async def run(self, function: Callable[[], T], *, cancellable: bool = True,
-                  made: Cancellation | None = None) -> T:
+                  made: Cancellation | None = None, writes: Writes = None) -> T:
         """Return function(). A cancelled caller stops waiting at once.
 
         A cancellable function is then not started, or its running query ends. `made` dates
@@ -59,9 +70,14 @@ class Runner:
         errors: list[BaseException] = []
         context.run(AWAITING.set, calling_place())
 
+        def call() -> T:
+            if cancellable and finished.cancelled():  # the caller's task may not have noticed yet
+                cancellation.cancel()
+            return context.run(lambda: cancellation.run(function))
+
         def job() -> None:
             try:
-                results.append(context.run(lambda: cancellation.run(function)))
+                results.append(self._run_in_order(call, finished, writes))
             except BaseException as error:
                 if not finished.cancelled():
                     errors.append(error)
@@ -79,11 +95,29 @@ class Runner:
             raise errors.pop()
         return results.pop()
 
+    def _run_in_order(self, call: Callable[[], T], finished: asyncio.Future[None],
+                      writes: Writes) -> T:
+        if self.follows_cancelled:
+            for future, (process, changed, lock) in self.running_writes.copy().items():
+                if future.cancelled() and changed in ("data", writes) and process == os.getpid():
+                    with lock:
+                        pass
+        if writes is None:
+            return call()
+        # A write that is cancelled before it is listed here never runs.
+        with (lock := threading.Lock()):
+            self.running_writes[finished] = os.getpid(), writes, lock
+            try:
+                return call()
+            finally:
+                del self.running_writes[finished]
+
 
 class Pool(Runner):
     """Threads that start on demand, also after fork() and stop()."""
 
-    def __init__(self, threads: int) -> None:
+    def __init__(self, threads: int, running_writes: RunningWrites | None = None) -> None:
+        self.running_writes = {} if running_writes is None else running_writes
         self._threads = threads
         self._executors: dict[int, ThreadPoolExecutor] = {}  # by process
 
@@ -100,7 +134,9 @@ class Pool(Runner):
 class SerialQueue(Runner):
     """Runs jobs in order, one at a time. A waiting job occupies no thread."""
 
-    def __init__(self, runner: Runner) -> None:
+    def __init__(self, runner: Runner, follows_cancelled: bool = True) -> None:
+        self.running_writes = runner.running_writes
+        self.follows_cancelled = follows_cancelled and runner.follows_cancelled
         self._runner = runner
         self._lock = threading.Lock()
         self._jobs: collections.deque[Callable[[], object]] = collections.deque()
@@ -168,6 +204,7 @@ class Opening(Coroutine[Any, Any, ResourceT], Generic[ResourceT]):
 
     async def __aenter__(self) -> ResourceT:
         self._resource = await self._coroutine
+        await self._resource.__aenter__()
         return self._resource
 
     async def __aexit__(self, *exception: Any) -> None:

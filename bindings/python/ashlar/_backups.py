@@ -24,10 +24,12 @@ def restore_backup(folder: Path, destination: Path, *, number: int | None = None
     With `until`, the archived write-ahead log is replayed up to that time. A RuntimeWarning
     says if the log may end earlier.
     """
+    if not isinstance(until, datetime | None):
+        raise TypeError(f"until must be a datetime, not {type(until).__name__}")
     until_us = None if until is None else (until.astimezone() - EPOCH) // timedelta(microseconds=1)
     fields, warning = _native.restore_backup(
         encode_path(folder), encode_path(destination), number, until_us,
-        encode_path(log_archive or ""))
+        encode_path("" if log_archive is None else log_archive))
     if warning:
         warn(warning, RuntimeWarning)
     return BackupInfo(*fields)

@@ -10,10 +10,10 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from typing import Any, Literal, TypeAlias
 
-from ._errors import BusyError, ClosedError, InvalidArgumentError
+from ._errors import BusyError, ClosedError
 from ._native import Feed, Handle
 from ._records import EPOCH
-from ._types import Decoding, Duration
+from ._types import Decoding, Duration, seconds
 
 Kind: TypeAlias = Literal["set", "delete", "delete_range", "collection", "piece"]
 # Change::Kind in ashlar/changes.h.
@@ -68,11 +68,8 @@ def expiry_time(milliseconds: int) -> datetime | None:
 
 def waits(timeout: Duration | None) -> Iterator[float]:
     """Divides a timeout into at least one short wait, in seconds."""
-    seconds = timeout.total_seconds() if isinstance(timeout, timedelta) else timeout
-    left = math.inf if seconds is None else seconds
-    if not left >= 0:
-        raise InvalidArgumentError("timeout must not be negative")
-    deadline = time.monotonic() + float(left)
+    left = math.inf if timeout is None else seconds("timeout", timeout)
+    deadline = time.monotonic() + left
     while True:
         yield min(left, LONGEST_WAIT_SECONDS)
         if (left := deadline - time.monotonic()) <= 0:
@@ -120,10 +117,10 @@ class ChangeFeed(Iterator[ChangeSet]):
         if self._reading.locked():
             raise BusyError("the change feed is already being read")
         with self._reading:
-            for seconds in waits(timeout):
+            for wait in waits(timeout):
                 if (feed := self._feed) is None:
                     break
-                fields = feed.next(self._token, math.ceil(seconds * 1000))
+                fields = feed.next(self._token, math.ceil(wait * 1000))
                 commit = None if fields is None else self._commit(*fields)
                 self._token = feed.token()
                 if commit is not None:

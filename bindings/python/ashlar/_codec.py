@@ -5,10 +5,11 @@ import sys
 from typing import Any
 
 from ._errors import InvalidArgumentError
-from ._models import ModelWalk, dumps, is_dataclass, is_instance, is_model
-from ._types import EncodeHook
-from ._warnings import ArgumentWarning, ComparisonWarning, warn
+from ._models import ModelWalk, dumps, is_dataclass, is_model
+from ._types import MISSING, EncodeHook, is_instance
 
+# Purpose in native/json.h.
+VALUE, FILTER, UPDATE = range(3)
 ORDERING_OPERATORS = frozenset({"$gt", "$gte", "$lt", "$lte", "$min", "$max"})
 
 
@@ -28,7 +29,7 @@ def common_form(value: Any) -> Any:
     if is_instance(value, "decimal", "Decimal") or is_instance(value, "uuid", "UUID"):
         return str(value)
     if isinstance(value, enum.Enum):
-        return value.value
+        return value if value is MISSING else value.value
     if is_dataclass(value):
         return dumps(value)[0]
     if is_model(value):
@@ -36,7 +37,7 @@ def common_form(value: Any) -> Any:
     if isinstance(value, (set, frozenset)):
         try:
             return sorted(value)
-        except TypeError:
+        except (TypeError, ArithmeticError):  # a Decimal may be NaN
             return sorted(value, key=repr)
     return value.tolist() if is_instance(value, "numpy", "ndarray") else value
 
@@ -62,9 +63,8 @@ def record_form(value: Any, path: list[str | int]) -> Any:
     return ModelWalk(member_form, refuse, True).form(value, *dumps(value, round_trip=True))
 
 
-def warn_of_loss(field: str, reason: str) -> None:
-    warn(f"encode_common() loses data: {field} {reason}; store a dict of the fields that you want",
-         ArgumentWarning)
+def refuse_loss(field: str, reason: str) -> None:
+    raise TypeError(f"{field} {reason}, and would not be read back: store a dict")
 
 
 def encode_common(value: Any) -> Any:
@@ -72,12 +72,15 @@ def encode_common(value: Any) -> Any:
 
     Dates and times become ISO 8601 text, Decimal and UUID text, a dataclass or pydantic model a
     dict, an Enum its value, a set a sorted list, and a numpy array a list. For Decimal as a
-    number, pass exact_decimals=True to open().
+    number, which filters and sorts need, pass exact_decimals=True to open().
     """
+    walk = ModelWalk(lambda member, _: member, refuse_loss, False)
     if is_model(value) or hasattr(value, "__pydantic_fields__") and is_dataclass(value):
         own, as_json = dumps(value)
-        ModelWalk(lambda member, _: member, warn_of_loss, False).form(value, own, as_json)
+        walk.form(value, own, as_json)
         return model_form(own, as_json)
+    if is_dataclass(value):
+        walk.stored_keys(value, dumps(value)[0], {})
     if (form := common_form(value)) is value:
         raise TypeError(f"encode_common() does not convert {type_name(value)}")
     return form
@@ -120,15 +123,16 @@ def decimal_type() -> type:
     return decimal.Decimal
 
 
-def decimal_digits(value: Any, path: list[str | int], is_filter: bool) -> str:
+def decimal_digits(value: Any, path: list[str | int], purpose: int) -> str:
     """Returns a Decimal as a JSON number."""
     decimal = sys.modules["decimal"].Decimal
     if not value.is_finite():
         raise InvalidArgumentError(f"JSON has no NaN or infinity{describe_field(path)}")
-    is_integer = is_filter and value.as_tuple().exponent == 0 and -2**63 <= value < 2**64
-    if is_filter and not is_integer and decimal(repr(float(value))) != value:
-        warn(f"the Decimal{describe_field(path)} is compared as a double, which has fewer digits",
-             ComparisonWarning)
+    if purpose == FILTER and decimal(repr(float(value))) != value and not (
+            value.as_tuple().exponent == 0 and -2**63 <= value < 2**64):
+        raise InvalidArgumentError(
+            f"the Decimal{describe_field(path)} has more digits than a filter compares; round it "
+            "to 15 significant digits, or pass float(value)")
     return str(decimal(value))
 
 
@@ -137,18 +141,21 @@ def comparison_advice(value: Any, form: object, is_ordered: bool) -> str:
     if isinstance(form, (int, float)) or is_instance(form, "decimal", "Decimal"):
         return ""
     if is_instance(value, "decimal", "Decimal"):
-        return "pass exact_decimals=True to connect() or open(), and store the values again"
-    if isinstance(value, (datetime.datetime, datetime.time)) and value.utcoffset():
-        return "convert all times to UTC" if value.isoformat() in str(form) else ""
+        return ("pass exact_decimals=True to connect() or open() and store the values again, or "
+                "pass the stored form to compare that")
+    if isinstance(value, datetime.time) and value.utcoffset() and value.isoformat() in str(form):
+        return "convert all times to UTC"
     keeps_order = (isinstance(value, (datetime.date, datetime.time))
                    or is_instance(value, "uuid", "UUID"))
     return "encode it as a number, or pass that form" if is_ordered and not keeps_order else ""
 
 
-def substitute(value: Any, hook: EncodeHook | None, path: list[str | int], is_filter: bool) -> Any:
+def substitute(value: Any, hook: EncodeHook | None, path: list[str | int], purpose: int) -> Any:
     """Returns what to store in place of the value at `path` in its document."""
     if is_instance(value, "numpy", "generic") and value.dtype.kind in "biuf":
         return float(value) if value.dtype.kind == "f" else value.item()
+    if value is MISSING:
+        raise refusal(value, path, "it stands for an absent key only in compare_and_set()")
     if hook is None:
         if isinstance(value, datetime.datetime) and value.tzinfo and value.utcoffset() is not None:
             in_utc = value.astimezone(datetime.timezone.utc).isoformat(timespec="milliseconds")
@@ -165,9 +172,10 @@ def substitute(value: Any, hook: EncodeHook | None, path: list[str | int], is_fi
         raise
     if replacement is value:
         raise refusal(value, path, "the `encode` hook returned it unchanged")
-    is_ordered = any(step in ORDERING_OPERATORS for step in path)
-    if (is_filter or is_ordered) and (advice := comparison_advice(value, replacement, is_ordered)):
-        warn(f"a value of type {type_name(value)}{describe_field(path)} is compared in its stored "
-             f"form, a {type_name(replacement)}, so the result may be wrong; {advice}",
-             ComparisonWarning)
+    is_ordered = purpose != VALUE and any(step in ORDERING_OPERATORS for step in path)
+    if (purpose == FILTER or is_ordered) and (
+            advice := comparison_advice(value, replacement, is_ordered)):
+        raise InvalidArgumentError(
+            f"a value of type {type_name(value)}{describe_field(path)} is stored as a "
+            f"{type_name(replacement)}, which does not compare as the value does; {advice}")
     return replacement

@@ -5,22 +5,24 @@ import os
 import pathlib
 import random
 import re
+import sys
 import time
 from collections.abc import Callable
-from datetime import timedelta
-from typing import Any, NoReturn, TypeVar
+from types import AsyncGeneratorType, CoroutineType, GeneratorType
+from typing import Any, NoReturn, TypeVar, cast
 
+from ._blocks import enter, surrounding
 from ._changes import ChangeFeed
 from ._codec import decimal_type
 from ._documents import Documents, ordered_paths
 from ._errors import BusyError, ConflictError, Error, InvalidArgumentError, StorageError
 from ._native import Cursor, check_folder_path
+from ._owners import Owners
 from ._records import BackupInfo, BatchJobInfo, IndexInfo
-from ._router import Router, current_task
-from ._transactions import BoundTransaction, Snapshot, Transaction
+from ._transactions import BoundTransaction, Options, Snapshot, Transaction
 from ._types import (
     Compression, DecodeHook, Decoding, Durability, Duration, EncodeHook, Filter, Isolation, Key,
-    Order, Path, encode_path)
+    Order, Path, encode_path, flag, natural, seconds)
 from ._warnings import ConnectWarning, PathWarning, warn
 
 T = TypeVar("T")
@@ -46,18 +48,17 @@ def open(path: Path, *, durability: Durability = "disk", memory_budget: int | No
     `encode` replaces each value of a type that JSON lacks, and `decode` each dict that is read.
     With `exact_decimals`, a Decimal is stored as a JSON number, and is read in place of float.
     """
+    settings = checked_settings(durability, memory_budget, compression, create, read_only,
+                                log_archive)
     if create and not read_only and (warning := check_folder_path(encode_path(path))):
         warn(warning, PathWarning)
-    seconds = lock_wait.total_seconds() if isinstance(lock_wait, timedelta) else lock_wait
-    deadline = time.monotonic() + seconds
+    deadline = time.monotonic() + seconds("lock_wait", lock_wait)
     database = new_database(encode, decode, exact_decimals)
     database.path = pathlib.Path(os.fsdecode(path))
-    database.target = str(database.path)
-    settings = (durability, memory_budget, compression, create, read_only,
-                encode_path(log_archive or ""))
+    database.target, database._durability = str(database.path), durability
     while True:
         try:
-            database._open(encode_path(path), settings, database._router.route)
+            database._open(encode_path(path), settings, database._block_key)
             return database
         except BusyError:
             if not time.monotonic() < deadline:
@@ -75,7 +76,7 @@ def memory(*, size_limit: int | None = None, memory_budget: int | None = None,
     """
     database = new_database(encode, decode, exact_decimals)
     database.target = MEMORY_TARGET
-    database._memory(size_limit, memory_budget, database._router.route)
+    database._memory(size_limit, memory_budget, database._block_key)
     return database
 
 
@@ -94,16 +95,19 @@ def connect(target: Path, *, timeout: Duration | None = 10, user: str = "",
     connects again; a password is pickled only with `pickle_password`.
     """
     arguments = dict(locals())
+    settings = checked_settings(durability, memory_budget, compression, create, read_only,
+                                log_archive)
+    flag("pickle_password", pickle_password)
     name = encode_path(target)
     is_url = b":/" in name
     if create and not read_only and not is_url and (warning := check_folder_path(name)):
         warn(warning, PathWarning)
     database = new_database(encode, decode, exact_decimals)
-    settings = (durability, memory_budget, compression, create, read_only,
-                encode_path(log_archive or ""))
+    database._durability = durability
     database.target, warning = database._connect(
-        name, settings, lock_wait or None, timeout, user, password, encode_path(tls_ca_file),
-        encode_path(tls_certificate_file), encode_path(tls_key_file), database._router.route)
+        name, settings, seconds("lock_wait", lock_wait) or None, timeout, user, password,
+        encode_path(tls_ca_file), encode_path(tls_certificate_file), encode_path(tls_key_file),
+        database._block_key)
     if os.path.isabs(database.target):
         database.path = pathlib.Path(os.fsdecode(target))
         database._inode = inode_of(name)
@@ -120,6 +124,12 @@ def connect(target: Path, *, timeout: Duration | None = 10, user: str = "",
     return database
 
 
+def checked_settings(durability: Durability, memory_budget: int | None, compression: Compression,
+                     create: bool, read_only: bool, log_archive: Path | None) -> Any:
+    return (durability, memory_budget, compression, flag("create", create),
+            flag("read_only", read_only), encode_path("" if log_archive is None else log_archive))
+
+
 def inode_of(folder: bytes) -> int | None:
     try:
         return os.stat(folder).st_ino
@@ -134,8 +144,8 @@ def connect_again(target: str, inode: int | None, arguments: dict[str, Any]) -> 
             raise StorageError(f"{target} was moved, removed or replaced")
         return connect(**arguments)
     except Error as error:
-        warn(f"an unpickled database could not connect, and is closed: {error}", ConnectWarning)
         database = new_database(None, None, False)
+        database._set_failure(f"it could not connect when it was unpickled: {error}")
         database.target = target
         return database
 
@@ -146,14 +156,22 @@ def new_database(encode: EncodeHook | None, decode: DecodeHook | None,
         if hook is not None and not callable(hook):
             raise TypeError(f"{name} must be a function, not {type(hook).__name__}")
     database = Database.__new__(Database)
-    database._router = Router()
-    database._decoding = decode, decimal_type() if exact_decimals else None
+    database._block_key, database._owners, database._running_writes = object(), Owners(), {}
+    database._decoding = decode, decimal_type() if flag("exact_decimals", exact_decimals) else None
     database._set_hooks(encode, *database._decoding)
     return database
 
 
-def owner_kind() -> str:
-    return "thread" if current_task() is None else "task"
+def run_body(body: Callable[[Transaction], T], transaction: Transaction) -> T:
+    result = body(transaction)
+    if isinstance(result, (CoroutineType, GeneratorType, AsyncGeneratorType)):
+        # A generator expression over rows is a result like any other.
+        if result.__name__ != "<genexpr>":
+            if isinstance(result, CoroutineType):
+                result.close()
+            raise TypeError("the body would run after the commit; transact() takes a plain "
+                            "function, and that of ashlar.aio a coroutine function")
+    return result
 
 
 class Database(Documents):
@@ -161,7 +179,11 @@ class Database(Documents):
 
     path: pathlib.Path  # not set for a URL or a database in memory
     target: str  # the folder, or the URL without its password
-    _router: Router
+    _block_key: object  # identifies its transactions in _blocks.py
+    _owners: Owners
+    _running_writes: dict[Any, Any]  # shared by its asyncio interfaces
+    _parent: Database | None = None  # of a view from outside()
+    _durability: Durability = "disk"
     _decoding: Decoding
     _arguments: dict[str, Any] | None = None  # of connect(); empty if they must not be pickled
     _inode: int | None = None
@@ -174,6 +196,8 @@ class Database(Documents):
         return f"<ashlar.Database {self.target!r}, {state}>"
 
     def __reduce__(self) -> tuple[Any, ...]:
+        if self._parent is not None:
+            return Database.outside, (self._parent,)
         if self.target == MEMORY_TARGET and not hasattr(self, "path"):
             raise TypeError("cannot pickle a database in memory; use ashlar.connect() on a folder")
         if self._arguments is None:
@@ -200,48 +224,63 @@ class Database(Documents):
 
     def close(self) -> None:
         """Stop queries, roll back open transactions, sync and release the folder."""
-        discards_writes = self._take_unreported_writes()
+        own = self._surrounding()
+        if (isinstance(own, BoundTransaction) and not own._has_block and own._has_writes()
+                and sys.exception() is None):
+            raise InvalidArgumentError("closing would discard the writes since "
+                                       "begin_transaction(); call commit() or rollback() first")
         self._close()
-        if discards_writes:
-            warn("the database was closed with a transaction open; its uncommitted writes are "
-                 "discarded")
 
-    def transaction(self, *, isolation: Isolation = "serializable", read_only: bool = False,
+    def outside(self) -> Database:
+        """Return a view of the database whose calls never join a transaction."""
+        view = Database.__new__(Database)
+        view._view(self, False)
+        vars(view).update(vars(self), _parent=self)
+        vars(view).pop("raw", None)
+        return view
+
+    def transaction(self, *, isolation: Isolation | None = None, read_only: bool = False,
                     durability: Durability | None = None,
                     timeout: Duration | None = None) -> Transaction:
-        """Begin a transaction. Only calls on the returned object are part of it."""
-        return self._begin_attempt(-1, False, isolation, read_only, durability, timeout)
+        """Begin a transaction. Calls on the database join it only inside its `with` block."""
+        return self._begin_attempt(-1, False, (isolation, read_only, durability, timeout))
 
-    def _begin_attempt(self, conflicts: int, is_last: bool, isolation: Isolation, read_only: bool,
-                       durability: Durability | None, timeout: Duration | None) -> Transaction:
-        transaction = Transaction()
-        transaction._begin(self, isolation, read_only, durability, timeout, False, conflicts,
+    def _begin_attempt(self, conflicts: int, is_last: bool, options: Options,
+                       kind: type[Transaction] = Transaction) -> Transaction:
+        isolation, read_only, durability, timeout = options
+        transaction = kind()
+        transaction._begin(self, "serializable" if isolation is None else isolation,
+                           flag("read_only", read_only), durability, timeout, True, conflicts,
                            is_last)
         transaction._may_queue = conflicts >= 0 and not is_last
-        if not read_only:
-            self._router.watch(transaction)
+        transaction._options, transaction._default_durability = options, self._durability
+        transaction._block_key = self._block_key
+        if self._parent is None:
+            transaction._outer = surrounding(self._block_key)
         return transaction
 
     def transact(self, body: Callable[[Transaction], T], *, retries: int = 100,
-                 isolation: Isolation = "serializable", durability: Durability | None = None,
+                 isolation: Isolation | None = None, durability: Durability | None = None,
                  timeout: Duration | None = None) -> T:
-        """Return body(transaction) after committing it. After a conflict, `body` runs again."""
-        self._require_no_transaction()
-        conflicts = 0
+        """Return body(transaction) after committing it. After a conflict, `body` runs again.
+
+        Calls on the database inside `body` join the transaction. A nested transact() is a
+        savepoint, which only the outermost one commits or retries.
+        """
+        conflicts, retries = 0, natural("retries", retries)
         while True:
             start = time.monotonic()
-            attempt = self._begin_attempt(conflicts, conflicts >= retries, isolation, False,
-                                          durability, timeout)
+            attempt = self._begin_attempt(conflicts, conflicts >= retries,
+                                          (isolation, False, durability, timeout))
             try:
                 with attempt:
                     try:
-                        return body(attempt)
+                        return run_body(body, attempt)
                     except Exception as error:
                         attempt._check_queued_writes(error)
                         raise
-            except ConflictError as error:
-                attempt._explain_conflict(str(error))
-                if conflicts >= retries:
+            except ConflictError:
+                if conflicts >= retries or attempt._outer is not None:
                     raise
             conflicts += 1
             # As in C++: rivals in other processes take as long as this attempt, and the next ones
@@ -256,24 +295,31 @@ class Database(Documents):
         snapshot._begin(self, "snapshot", True, None, None, False)
         return snapshot
 
-    def begin_transaction(self, *, isolation: Isolation = "serializable",
+    def begin_transaction(self, *, isolation: Isolation | None = None,
                           durability: Durability | None = None,
                           timeout: Duration | None = None) -> Transaction:
         """Make the calls of this thread or asyncio task on the database a transaction.
 
         It lasts until commit() or rollback(), or until the end of `with db.begin_transaction():`.
-        Other tasks and threads can take part through the returned object.
+        The tasks that it starts meanwhile join it. Other threads can use the returned object.
         """
-        self._require_no_transaction()
-        transaction = BoundTransaction(has_timeout=bool(timeout))
-        transaction._begin(self, isolation, False, durability, timeout, True)
-        self._router.bind(transaction)
+        if self._parent is not None:
+            raise InvalidArgumentError("calls on outside() never join; use its transaction()")
+        if isinstance(self._surrounding(), BoundTransaction):
+            raise InvalidArgumentError("a transaction from begin_transaction() is open already; "
+                                       "end it, or nest with transact()")
+        transaction = self._begin_attempt(-1, False, (isolation, False, durability, timeout),
+                                          BoundTransaction)
+        if transaction._outer is not None:
+            transaction._nest(transaction._outer)
+        enter(transaction, None)
+        self._owners.add(cast(BoundTransaction, transaction))
         return transaction
 
     @property
     def in_transaction(self) -> bool:
-        """Whether the caller is between begin_transaction() and commit() or rollback()."""
-        return not self.closed and self._router.bound() is not None
+        """Whether the caller's calls on the database join a transaction."""
+        return self._surrounding() is not None
 
     def commit(self) -> None:
         """End the caller's transaction. ConflictError means that nothing was written."""
@@ -296,15 +342,19 @@ class Database(Documents):
         """Undo the writes of the caller's transaction since the savepoint."""
         self._rollback_to(name)
 
+    def _surrounding(self) -> Transaction | None:
+        return None if self._parent is not None or self.closed else surrounding(self._block_key)
+
     def _own_transaction(self) -> Transaction:
         self._require_open()
-        if (transaction := self._router.bound()) is None:
-            raise InvalidArgumentError(f"this {owner_kind()} has no transaction open")
+        if (transaction := self._surrounding()) is None:
+            raise InvalidArgumentError("this thread or task has no transaction open")
         return transaction
 
-    def _require_no_transaction(self) -> None:
+    def _require_no_transaction(self, call: str) -> None:
         if self.in_transaction:
-            raise InvalidArgumentError(f"this {owner_kind()} has a transaction open already")
+            raise InvalidArgumentError(f"{call}() cannot be part of the transaction that is open "
+                                       f"already; call it afterwards, or as db.outside().{call}()")
 
     def changes(self, prefix: Key = "", *, after: str | None = None) -> ChangeFeed:
         """Follow the commits to keys with the prefix, from now on or after a token.
@@ -315,7 +365,7 @@ class Database(Documents):
 
     def items_and_changes(self, prefix: Key = "") -> tuple[Cursor[tuple[str, Any]], ChangeFeed]:
         """Return items(prefix), and a feed of exactly the commits that those do not include."""
-        self._require_no_transaction()
+        self._require_no_transaction("items_and_changes")
         items, feed = self._items_and_changes(prefix)
         return items, ChangeFeed(feed, self._decoding)
 
@@ -326,16 +376,17 @@ class Database(Documents):
 
         With `exist_ok`, an index that has this name and this definition already is kept.
         """
-        self._require_no_transaction()
-        self._create_index(name, prefix, ordered_paths(fields), unique, sparse, self._text(where),
-                           collation, wait, exist_ok)
+        self._require_no_transaction("create_index")
+        self._create_index(name, prefix, ordered_paths(fields), flag("unique", unique),
+                           flag("sparse", sparse), self._text(where), collation, flag("wait", wait),
+                           flag("exist_ok", exist_ok))
 
     def drop_index(self, name: str) -> None:
-        self._require_no_transaction()
+        self._require_no_transaction("drop_index")
         self._drop_index(name)
 
     def rebuild_index(self, name: str) -> None:
-        self._require_no_transaction()
+        self._require_no_transaction("rebuild_index")
         self._rebuild_index(name)
 
     def indexes(self) -> list[IndexInfo]:
@@ -347,18 +398,22 @@ class Database(Documents):
 
     def remove_batch_job(self, name: str) -> None:
         """Stop and forget a change in batches. Its changes stay."""
+        self._require_no_transaction("remove_batch_job")
         self._remove_batch_job(name)
 
     def backup(self, folder: Path) -> BackupInfo:
         """Add an incremental backup to the folder. See ashlar.restore_backup()."""
+        self._require_no_transaction("backup")
         return BackupInfo(*self._backup(encode_path(folder)))
 
     def checkpoint(self, destination: Path) -> None:
         """Make a copy that can be opened as a database."""
+        self._require_no_transaction("checkpoint")
         self._checkpoint(encode_path(destination))
 
     def sync(self) -> None:
         """Wait until every write so far is on stable storage."""
+        self._require_no_transaction("sync")
         self._sync()
 
     def flush(self) -> None:

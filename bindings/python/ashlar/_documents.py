@@ -10,7 +10,7 @@ from ._errors import InvalidArgumentError
 from ._native import Cursor
 from ._records import Explanation, Pair
 from ._store import Store
-from ._types import Direction, Duration, Fields, Filter, Key, Order
+from ._types import Direction, Duration, Fields, Filter, Key, Order, flag
 
 # Aggregate::Kind in ashlar/query.h.
 COUNT, SUM, AVERAGE, MINIMUM, MAXIMUM = range(5)
@@ -22,12 +22,17 @@ def paths(fields: Fields | None) -> tuple[str, ...]:
         return () if fields is None else (fields,)
     if isinstance(fields, Mapping):
         raise TypeError("fields are a str or a list of str, not a dict")
-    return tuple(fields or ())
+    return tuple(fields)
 
 
 def signed(path: str, direction: Direction) -> str:
-    if direction not in SIGNS:
+    if isinstance(direction, bool) or direction not in SIGNS:
         raise InvalidArgumentError(f"the direction of {path!r} must be 1, -1, 'asc' or 'desc'")
+    if not isinstance(path, str):
+        raise TypeError(f"a field is a str, not {type(path).__name__}")
+    if path.startswith("-"):
+        raise InvalidArgumentError(f"{path!r} has two directions; write {path[1:]!r}, or "
+                                   f"$[{path!r}] if the minus sign is part of the name")
     return SIGNS[direction] + path
 
 
@@ -35,7 +40,9 @@ def ordered_paths(order: Order | None) -> tuple[str, ...]:
     """Returns paths with a leading minus sign for descending order."""
     if order is None or isinstance(order, str):
         return () if order is None else (order,)
-    fields = order.items() if isinstance(order, Mapping) else order or ()
+    if isinstance(order, (set, frozenset)) and len(order) > 1:
+        raise TypeError('a set has no order; write ["city", "-age"] or {"age": -1}')
+    fields = order.items() if isinstance(order, Mapping) else order
     return tuple(signed(*field) if isinstance(field, tuple) else field for field in fields)
 
 
@@ -47,10 +54,12 @@ def hashable(value: Any) -> Any:
 
 def uses_batches(query: tuple[Any, ...], in_batches: bool, job: str | None,
                  progress: object) -> bool:
-    if not in_batches and (job is not None or progress is not None):
+    if not flag("in_batches", in_batches) and (job is not None or progress is not None):
         raise InvalidArgumentError("job and progress need in_batches=True")
     if in_batches and query[2:] != ((), None, False, ""):
         raise InvalidArgumentError("in_batches takes no sort, limit or upsert")
+    if not isinstance(job, str | None):
+        raise TypeError(f"job must be a str, not {type(job).__name__}")
     if job == "":
         raise InvalidArgumentError("the job's name is empty")
     if progress is not None and not callable(progress):
@@ -70,12 +79,12 @@ class Documents(Store[str, Any]):
         return self._raw_view()
 
     def _text(self, argument: Filter | None, is_filter: bool = True) -> Key:
-        if argument is None:
+        if argument is None and is_filter:
             return ""
         if isinstance(argument, str):
             return argument
         if isinstance(argument, (dict, Mapping)):
-            return (self._encode_filter if is_filter else self._encode)(dict(argument))
+            return (self._encode_filter if is_filter else self._encode_update)(dict(argument))
         raise TypeError(f"expected str or dict, not {type(argument).__name__}")
 
     def _query(self, prefix: Key | Filter, where: Filter | None, sort: Order | None = None,
@@ -98,7 +107,8 @@ class Documents(Store[str, Any]):
         cursor's resume_token().
         """
         return self._find(self._query(prefix, where, sort, limit, False, "", paths(fields),
-                                      paths(without), skip, after or "", plan, collation))
+                                      paths(without), skip, "" if after is None else after, plan,
+                                      collation))
 
     def find_one(self, prefix: Key | Filter = "", where: Filter | None = None, *,
                  sort: Order | None = None, fields: Fields | None = None,
@@ -185,9 +195,10 @@ class Documents(Store[str, Any]):
     def _changing_query(self, prefix: Key, where: Filter | None, sort: Order | None,
                         limit: int | None, upsert: bool = False,
                         upsert_key: Key = "") -> tuple[Any, ...]:
-        if where is None:
-            raise TypeError("a filter is required; {} matches every document")
-        return self._query(prefix, where, sort, limit, upsert, upsert_key)
+        if where is None or isinstance(where, str) and not where.strip():
+            raise (TypeError if where is None else InvalidArgumentError)(
+                "a filter is required; {} matches every document")
+        return self._query(prefix, where, sort, limit, flag("upsert", upsert), upsert_key)
 
     def get_path(self, key: Key, path: str, default: Any = None) -> Any:
         """Return the part of a document at a path such as "address.city", or `default`."""
@@ -199,4 +210,4 @@ class Documents(Store[str, Any]):
 
         With `upsert`, an absent key counts as {}, and gets the `ttl`.
         """
-        self._patch(key, self._text(update, is_filter=False), upsert, ttl)
+        self._patch(key, self._text(update, is_filter=False), flag("upsert", upsert), ttl)

@@ -2,16 +2,12 @@
 import collections
 import dataclasses
 import json
-import sys
 from collections.abc import Callable
 from typing import Any
 
+from ._types import is_instance
+
 MASK = "**********"  # what pydantic writes for a secret
-
-
-def is_instance(value: object, module: str, name: str) -> bool:
-    """Like isinstance(), without the cost of importing a module that the program does not use."""
-    return isinstance(value, getattr(sys.modules.get(module), name, ()))
 
 
 def is_model(value: object) -> bool:
@@ -55,6 +51,29 @@ def has_default_value(field: Any, value: object) -> bool:
     factory = field.default_factory
     default = factory() if factory in (list, dict, set) else field.default
     return factory in (None, list, dict, set) and (value == default) is True
+
+
+def is_excluded(field: Any) -> bool:
+    """Otherwise pydantic omits a field only because it dumps a subclass as the declared class."""
+    return (hasattr(field, "field_info")  # pydantic 1 dumps the actual class
+            or bool(field.exclude or getattr(field, "exclude_if", None)))
+
+
+def undeclared_attributes(record: Any) -> list[str]:
+    """Returns the data that subclasses without @dataclass add to a dataclass."""
+    names: list[str] = []
+    for kind in type(record).__mro__:
+        if "__dataclass_fields__" in vars(kind):
+            break
+        if not dataclasses.is_dataclass(kind):
+            continue  # a mixin
+        names += (name for name, hint in vars(kind).get("__annotations__", {}).items()
+                  if "ClassVar" not in str(hint) and hasattr(record, name))
+        if "__init__" in vars(kind):
+            names += (name for name in getattr(record, "__dict__", ())
+                      if not hasattr(getattr(kind, name, None), "__get__"))
+    return [name for name in names
+            if name not in record.__dataclass_fields__ and not name.startswith("_")]
 
 
 @dataclasses.dataclass
@@ -106,6 +125,14 @@ class ModelWalk:
         config = first_attribute(kind, "model_config", "__pydantic_config__", "__config__")
         if getattr(getattr(kind, "__pydantic_decorators__", None), "model_serializers", None):
             return {}  # the class has a form of its own
+        others = list(getattr(record, "__pydantic_extra__", None) or ())
+        if is_dataclass(record):
+            for name in undeclared_attributes(record):
+                self.report_loss(f"{kind.__name__}.{name}", "is not a field without @dataclass")
+            others += (each.name for each in dataclasses.fields(record) if each.name not in fields)
+        for name in others:
+            if name not in own and len(own) < len(fields) + len(others):
+                self.report_loss(f"{kind.__name__}.{name}", "is left out by pydantic")
         for name, field in fields.items():
             alias = getattr(field, "serialization_alias", None)
             key = alias if alias and alias in own and name not in own else name
@@ -117,7 +144,7 @@ class ModelWalk:
                 continue
             if key in own and accepted and self.may_rename:
                 keys[key] = accepted[0]
-            elif not has_default_value(field, value):
+            elif not has_default_value(field, value) or key not in own and not is_excluded(field):
                 self.report_loss(f"{kind.__name__}.{name}",
                                  "is read only from an alias" if key in own
                                  else "is left out by pydantic")

@@ -1,16 +1,15 @@
 """Keys and values: what databases, transactions and their raw views have in common."""
 from __future__ import annotations
 
-import enum
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Set
 from contextlib import suppress
-from datetime import datetime, timedelta
-from typing import Any, Final, Generic, TypeVar, cast, overload
+from datetime import datetime
+from typing import Any, Generic, TypeVar, cast, overload
 
 from ._errors import (InvalidArgumentError, NoSpaceError, ReadOnlyError, TooLargeError,
                       WrongTypeError)
 from ._native import Cursor, Handle
-from ._types import Durability, Duration, Key
+from ._types import MISSING, Bound, Durability, Duration, Key, Missing, flag
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -22,23 +21,22 @@ SET, DELETE, DELETE_RANGE = 1, 2, 3
 HASH, LIST, SORTED_SET = 1, 2, 4
 
 
-class Missing(enum.Enum):
-    MISSING = enum.auto()
-
-    def __repr__(self) -> str:
-        return "ashlar.MISSING"
-
-
-# Stands for an absent key, where None would be JSON's null.
-MISSING: Final = Missing.MISSING
-
-
 def frozen(key: Key) -> Key:
     return bytes(key) if isinstance(key, (bytearray, memoryview)) else key
 
 
 def bound(key: Key | None) -> Key:
     return b"" if key is None else frozen(key)
+
+
+def deletion_bound(name: str, key: Bound) -> Key:
+    if key is ...:
+        return b""
+    if not isinstance(key, (str, bytes, bytearray, memoryview)) or not key:
+        raise (InvalidArgumentError if key in ("", b"") else TypeError)(
+            f"the {name} of a deleted range must be a key, not {key!r}; write ... for an open end, "
+            "or call clear() to delete every key")
+    return frozen(key)
 
 
 def same_value(first: object, second: object) -> bool:
@@ -64,7 +62,7 @@ class Store(Handle[K, V]):
 
     def _raw_view(self) -> Store[bytes, bytes]:
         view: Store[bytes, bytes] = Store()
-        view._view(self)
+        view._view(self, True)
         return view
 
     def __len__(self) -> int:
@@ -98,7 +96,7 @@ class Store(Handle[K, V]):
 
     def keys(self, prefix: Key = "", *, reverse: bool = False, limit: int | None = None) -> list[K]:
         """Return the keys with the prefix, in the order of their bytes."""
-        return list(self._prefix(prefix, reverse, limit, True))
+        return list(self._prefix(prefix, flag("reverse", reverse), limit, True))
 
     def items(self, prefix: Key = "", *, reverse: bool = False,
               limit: int | None = None) -> Cursor[tuple[K, V]]:
@@ -106,17 +104,17 @@ class Store(Handle[K, V]):
 
         In a transaction, the loop also sees what the transaction writes ahead of it.
         """
-        return self._prefix(prefix, reverse, limit, False)
+        return self._prefix(prefix, flag("reverse", reverse), limit, False)
 
     def values(self, prefix: Key = "", *, reverse: bool = False,
                limit: int | None = None) -> Cursor[V]:
         """Iterate over the values of items()."""
-        return self._values(prefix, reverse, limit, False)
+        return self._values(prefix, flag("reverse", reverse), limit, False)
 
     def range(self, start: Key | None = None, stop: Key | None = None, *, reverse: bool = False,
               limit: int | None = None) -> Cursor[tuple[K, V]]:
         """Iterate over the pairs with start <= key < stop. None or "" means no bound."""
-        return self._range(bound(start), bound(stop), reverse, limit)
+        return self._range(bound(start), bound(stop), flag("reverse", reverse), limit)
 
     @overload
     def get_many(self, keys: Iterable[Key]) -> list[V | None]: ...
@@ -125,7 +123,7 @@ class Store(Handle[K, V]):
 
     def get_many(self, keys: Iterable[Key], default: Any = None) -> list[Any]:
         """Return the values of the keys, all from one snapshot."""
-        if isinstance(keys, (str, bytes)):
+        if isinstance(keys, (str, bytes, bytearray, memoryview)):
             raise TypeError("get_many() takes several keys; use get() for one")
         return self._get_many(tuple(keys), default)
 
@@ -146,19 +144,24 @@ class Store(Handle[K, V]):
     def update(self, entries: Mapping[Any, V] | Store[Any, V] | Iterable[tuple[Key, V]], *,
                ttl: Duration | None = None) -> None:
         """Store all entries atomically."""
-        pairs = entries.items() if isinstance(entries, (Mapping, Store)) else entries
+        if isinstance(entries, (str, bytes)):
+            raise TypeError("update() takes a dict or pairs; use set() or patch() for one key")
+        self._check_ttl(ttl)
         with self.batch() as batch:
-            for key, value in pairs:
+            for pair in entries.items() if isinstance(entries, (Mapping, Store)) else entries:
+                if type(pair) is not tuple and isinstance(pair, (str, bytes, Mapping, Set)):
+                    raise TypeError(f"an entry is a pair (key, value), not {type(pair).__name__}")
+                key, value = pair
                 batch.set(key, value, ttl)
 
-    def delete_range(self, start: Key | None, stop: Key | None) -> None:
-        """Delete the keys of range(start, stop) atomically."""
+    def delete_range(self, start: Bound, stop: Bound) -> None:
+        """Delete the keys with start <= key < stop atomically. `...` means no bound."""
         with self.batch() as batch:
             batch.delete_range(start, stop)
 
     def clear(self) -> None:
         """Delete every key."""
-        self.delete_range(None, None)
+        self.delete_range(..., ...)
 
     def increment(self, key: Key, amount: int = 1, *, ttl: Duration | None = None) -> int:
         """Add to a 64-bit integer atomically. A new key starts at 0 and gets the `ttl`."""
@@ -167,6 +170,9 @@ class Store(Handle[K, V]):
     def compare_and_set(self, key: Key, expected: V | Missing, desired: V | Missing, *,
                         ttl: Duration | None = None) -> bool:
         """Store `desired` if the value equals `expected`. MISSING stands for an absent key."""
+        self._check_ttl(ttl)
+        if ttl is not None and desired is MISSING:
+            raise InvalidArgumentError("a deletion takes no ttl")
         text = None if expected is MISSING else self._encode(expected)
         wanted = MISSING if text is None else self._decode(key, text, False)
         replacement = None if desired is MISSING else self._encode(desired)
@@ -203,6 +209,7 @@ class Store(Handle[K, V]):
 
     def setdefault(self, key: Key, default: V, *, ttl: Duration | None = None) -> V:
         """Return the value of the key, after storing `default` if it has none, atomically."""
+        self._check_ttl(ttl)
         while (value := self._read(key)[1]) is MISSING:
             if self._compare_and_set(key, None, self._encode(default), ttl):
                 return default
@@ -218,8 +225,6 @@ class Store(Handle[K, V]):
 
     def expire(self, key: Key, when: Duration | datetime) -> None:
         """Let the key expire after a duration or at a time. A time in the past deletes it."""
-        if isinstance(when, timedelta):
-            when = when.total_seconds()
         if isinstance(when, datetime):
             self._expire(key, when.timestamp(), False)
         else:
@@ -256,8 +261,9 @@ class Batch(Generic[V]):
     def delete(self, key: Key) -> None:
         self._writes.append((DELETE, frozen(key), b"", None))
 
-    def delete_range(self, start: Key | None, stop: Key | None) -> None:
-        self._writes.append((DELETE_RANGE, bound(start), bound(stop), None))
+    def delete_range(self, start: Bound, stop: Bound) -> None:
+        self._writes.append(
+            (DELETE_RANGE, deletion_bound("start", start), deletion_bound("stop", stop), None))
 
     def write(self) -> None:
         """Apply the writes and, if that succeeds, empty the batch."""

@@ -1,38 +1,62 @@
 """Transactions and snapshots."""
 from __future__ import annotations
 
+import contextlib
+import itertools
 import math
 import sys
-import threading
 import time
-from collections.abc import Callable
-from typing import TypeVar
+from collections.abc import Sequence
+from typing import Any, TypeVar
 
+from ._blocks import Block, enter
 from ._documents import Documents
-from ._errors import ConflictError, Error
-from ._warnings import calling_place, warn
+from ._errors import AbortedError, ConflictError, Error, InvalidArgumentError
+from ._types import Durability, Duration, Isolation, seconds
 
 TransactionT = TypeVar("TransactionT", bound="Transaction")
+# isolation, read_only, durability, timeout
+Options = tuple[Isolation | None, bool, Durability | None, Duration | None]
 
-OLD_TRANSACTION_SECONDS = 10
+SAVEPOINT_NUMBERS = itertools.count()
 
 
 class Transaction(Documents):
     """Reads one snapshot plus its own writes, and commits all of them or none.
 
-    A `with` block commits at its end, or rolls back after an exception.
+    A `with` block commits at its end, or rolls back after an exception. Calls on the database
+    inside the block join the transaction, and a block inside another is a savepoint.
     """
 
-    _was_bypassed = False
     _may_queue = False
     _swaps_before_reading = False  # a comparison that fails must not count as a write
+    _options: Options
+    _default_durability: Durability
 
-    # The default argument outlives the module's globals. At exit the extension module warns.
-    def __del__(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
-        if not is_finalizing() and self._take_unreported_writes():
-            warn("a transaction was dropped without commit(); its writes are discarded")
+    # For _blocks.py.
+    _block_key: object = None
+    _block: Block | None = None
+
+    # Of a nested transaction.
+    _outer: Transaction | None = None  # in whose block it was begun
+    _root: Transaction | None = None  # the outermost one, once this one is nested
+    _savepoint_name = ""  # empty if it is read-only
+    _deadline = math.inf
+    _has_foreign_writes = False  # a rollback would undo what another task has written
+
+    # Of one that has others nested in it.
+    _is_committed = False
+    _open_nested: Sequence[Transaction] = ()  # at any depth
+    _failure: Error | None = None  # of a nested rollback, after which it must not commit
+
+    # For the asyncio interface: the queue of its calls, and the lock for its nested transactions.
+    _queue: Any = None
+    _nesting: Any = None
 
     def __enter__(self: TransactionT) -> TransactionT:
+        if self._outer is not None and (outer := self._find_outer()) is not None:
+            self._nest(outer)
+        enter(self, sys._getframe(1))
         return self
 
     def __exit__(self, exception_type: object, *_: object) -> None:
@@ -67,63 +91,106 @@ class Transaction(Documents):
         except Error:
             pass  # the transaction or the database has ended
 
-    def _note_outside_call(self, writes: bool) -> None:
-        """Code inside the transaction's block called the database, and did not join it."""
-        self._was_bypassed |= writes
+    def _find_outer(self) -> Transaction | None:
+        """Return the transaction in which to nest. One that was used as a handle stays apart."""
+        if self._was_used() or self._has_ended():
+            self._outer = None
+        while self._outer is not None and self._outer._is_committed:
+            self._outer = self._outer._outer if self._outer._root is not None else None
+        return self._outer
+
+    def _nest(self, outer: Transaction) -> None:
+        """Become a savepoint in the outer transaction, or end with an error."""
+        root = outer if outer._root is None else outer._root
+        isolation, read_only, durability, timeout = self._options
+        try:
+            if isolation == "serializable" and root._options[0] == "snapshot":
+                raise weaker_outer("isolation", isolation)
+            if durability == "disk" and (root._options[2] or root._default_durability) != "disk":
+                raise weaker_outer("durability", durability)
+            self._share(outer)
+            if not read_only and (outer._savepoint_name or outer is root and not root._options[1]):
+                self._savepoint_name = f"\0nested {next(SAVEPOINT_NUMBERS)}"
+                self._savepoint(self._savepoint_name)
+        except BaseException:
+            self._end(False)
+            raise
+        if timeout is not None:
+            self._deadline = time.monotonic() + seconds("timeout", timeout)
+        self._root, self._may_queue = root, False
+        root._open_nested = (*root._open_nested, self)
+
+    def _leave(self, commits: bool) -> None:
+        """From now on, calls on the database do not join it."""
+        if (block := self._block) is not None:
+            block.transaction = block.generator = block.task = None
+        self._is_committed |= commits
 
     def _finish(self, commits: bool) -> None:
-        was_pointless = self._was_bypassed and not self._was_used()
-        self._end(commits)
-        if was_pointless:
-            warn("the transaction was never used, and the writes through the database were not "
-                 "part of it. Make the calls on the transaction, as in `with db.transaction() as "
-                 "tx: tx[key] = value`, or use `with db.begin_transaction():`")
+        self._leave(commits)
+        if commits and (self._root is not None or self._open_nested or self._failure):
+            if (error := self._obstacle()) is not None:
+                self._finish(False)
+                raise error
+        if (root := self._root) is None or self._has_ended():
+            return self._end(commits)
+        try:
+            if not commits and self._savepoint_name and not root._has_ended():
+                self._undo(root)
+        finally:
+            root._open_nested = tuple(each for each in root._open_nested if each is not self)
+            self._end(False)
+
+    def _obstacle(self) -> Error | None:
+        """Return why it cannot commit."""
+        root = self if self._root is None else self._root
+        if root is not self and root._has_ended():
+            return AbortedError("the surrounding transaction has ended")
+        if any(each._outer is self and each._savepoint_name for each in root._open_nested):
+            return InvalidArgumentError("a nested transaction is still open, so nothing was "
+                                        "written; wait for it, or begin it on db.outside()")
+        if time.monotonic() > self._deadline:
+            return AbortedError("the nested transaction is older than its timeout")
+        return self._failure
+
+    def _undo(self, root: Transaction) -> None:
+        if self._has_foreign_writes:
+            root._failure = AbortedError(
+                "a nested transaction failed while another task or a generator's consumer wrote to "
+                "the surrounding one, so nothing was written; run them one after the other")
+        try:
+            self._rollback_to(self._savepoint_name)
+        except Error as error:
+            root._failure = root._failure or error  # the root's commit raises it
+
+
+def weaker_outer(option: str, value: str) -> InvalidArgumentError:
+    return InvalidArgumentError(
+        f"a nested transaction cannot raise the {option} of the surrounding one; pass "
+        f"{option}={value!r} where that begins, or use db.outside()")
 
 
 class BoundTransaction(Transaction):
-    """A transaction that also covers its thread's or task's calls on the database."""
+    """A transaction from begin_transaction(), which calls on the database join without a block."""
 
-    def __init__(self, has_timeout: bool) -> None:
-        _, file, line = calling_place()
-        self._origin = f"{file}:{line}"
-        self._thread = threading.get_ident()
-        self._old_at = math.inf if has_timeout else time.monotonic() + OLD_TRANSACTION_SECONDS
-        self._has_warned_of_outsider = False
+    _has_block = False
 
     def __enter__(self) -> BoundTransaction:
-        self._old_at = math.inf  # the block will end it, so it cannot be abandoned
+        self._has_block = True
         return self
 
-    def _check_age(self) -> None:
-        if time.monotonic() >= self._old_at:
-            self._old_at = math.inf
-            warn(f"this write joins the transaction begun at {self._origin}, which has been open "
-                 f"for over {OLD_TRANSACTION_SECONDS} s, and is lost without commit(). Use `with "
-                 "db.begin_transaction():`, which also ends it after an exception")
-
-    def _note_outside_call(self, writes: bool) -> None:
-        # On the same thread a read matters too: wait_for() may have made the task unnoticed.
-        if not self._has_warned_of_outsider and (writes or threading.get_ident() == self._thread):
-            self._has_warned_of_outsider = True
-            warn(f"this call is not part of the transaction begun at {self._origin}, which "
-                 "belongs to another task or thread. To share it, make the calls on the object "
-                 "that begin_transaction() returns")
-
     def _abandon(self) -> None:
-        was_used = self._was_used()
-        has_writes = self._take_unreported_writes()
-        self.rollback()
-        if has_writes:
-            warn(f"the transaction begun at {self._origin} was never committed, and its thread, "
-                 "task or database is gone; its writes are discarded")
-        elif not was_used and not self._is_closed():
-            # A helper task may have begun it for its caller, whose rollback() would do nothing.
-            warn(f"the transaction begun at {self._origin} ended unused with its thread or task; "
-                 "calls from elsewhere are not part of it")
+        if self._root is None:
+            self._report_lost_writes()
+        with contextlib.suppress(Error):
+            self.rollback()
 
 
 class Snapshot(Transaction):
     """A read-only view of one point in time. It holds disk space until it is closed."""
+
+    def __enter__(self) -> Snapshot:
+        return self  # calls on the database do not join it
 
     def __exit__(self, *_: object) -> None:
         self.close()

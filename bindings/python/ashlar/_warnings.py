@@ -1,13 +1,9 @@
-"""Warnings, attributed to the application's line that caused them."""
+"""The library's warnings, attributed to the application's line that caused them."""
 import contextvars
 import sys
 import warnings
 from typing import Any
 
-# Weak references to the transactions that were begun in this context, each after one to its
-# database's router. Child tasks and asyncio.to_thread() inherit them. They decide only about
-# warnings.
-SURROUNDING: contextvars.ContextVar[tuple[Any, ...]] = contextvars.ContextVar("ashlar", default=())
 # The globals, file and line of the application's code.
 Place = tuple[dict[str, Any], str, int]
 # On a worker thread: the place at which a task waits for it.
@@ -22,7 +18,7 @@ class ArgumentWarning(UserWarning):
 
 
 class TransactionWarning(UserWarning):
-    """Writes are discarded, or calls are not part of the transaction that surrounds them."""
+    """A transaction interferes with itself."""
 
 
 class PathWarning(UserWarning):
@@ -30,7 +26,7 @@ class PathWarning(UserWarning):
 
 
 class ConnectWarning(UserWarning):
-    """An option of connect() that guards data has no effect, or a worker could not connect."""
+    """An option of connect() that guards data has no effect."""
 
 
 class ComparisonWarning(UserWarning):
@@ -45,7 +41,7 @@ def calling_place() -> Place:
     return frame.f_globals, frame.f_code.co_filename, frame.f_lineno
 
 
-def warn(message: str, category: type[Warning] = TransactionWarning) -> None:
+def warn(message: str, category: type[Warning]) -> None:
     names, file, line = AWAITING.get() or calling_place()
     warnings.warn_explicit(message, category, file, line, names.get("__name__", "<string>"),
                            names.setdefault("__warningregistry__", {}))

@@ -8,20 +8,23 @@
 from __future__ import annotations
 
 import asyncio
+import copy
 import functools
 import pathlib
 import random
+import sys
 import time
-from collections.abc import Awaitable, Callable
-from typing import Any, ParamSpec, TypeVar
+from collections.abc import Awaitable, Callable, Coroutine
+from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from . import _database, _transactions
 from ._aio_gets import SharedGets
 from ._aio_iterators import ChangeFeed, Cursor, OpeningFeed
 from ._aio_store import Batch, Documents, Store
-from ._aio_workers import Opening, Pool, SerialQueue, threaded
+from ._aio_workers import Opening, Pool, SerialQueue, Writes, threaded
+from ._blocks import enter, surrounding
 from ._errors import ConflictError
-from ._types import Durability, Duration, Isolation, Key
+from ._types import Durability, Duration, Isolation, Key, natural
 
 __all__ = ["Batch", "ChangeFeed", "Cursor", "Database", "Documents", "Snapshot", "Store",
            "Transaction", "connect", "memory", "open"]
@@ -38,42 +41,81 @@ SPREAD_SECONDS_PER_TASK = 0.02
 class Transaction(Documents):
     """An `async with` block commits at its end, or rolls back after an exception or cancellation.
 
-    Tasks may share a transaction. Its calls run in order.
+    Calls on the database inside the block join the transaction, also those of the tasks that it
+    starts. Tasks may share a transaction. Its calls run in order.
     """
 
     _blocking: _transactions.Transaction
+    _held: asyncio.Lock | None = None  # keeps other nested transactions out of the outer one
 
     savepoint = threaded(_transactions.Transaction.savepoint)
     rollback_to = threaded(_transactions.Transaction.rollback_to)
     _check_queued_writes = threaded(_transactions.Transaction._check_queued_writes)
 
     async def __aenter__(self: TransactionT) -> TransactionT:
+        blocking = self._blocking
+        try:
+            while self._held is None and (outer := blocking._find_outer()) is not None:
+                await self._nest(outer)
+        except BaseException:
+            self._abandon()
+            raise
+        blocking._queue = self._runner
+        frame = sys._getframe(1)
+        is_opening = frame.f_code is Opening.__aenter__.__code__
+        enter(blocking, frame.f_back if is_opening else frame)
         return self
 
     async def __aexit__(self, exception_type: object, *_: object) -> None:
         if exception_type is asyncio.CancelledError:
-            self._abandon()
-        else:
-            await self._end(lambda: self._blocking.__exit__(exception_type))
+            return self._abandon()
+        if exception_type is None and self._blocking._nesting is not None:
+            try:
+                async with self._blocking._nesting:
+                    pass  # a nested transaction of another task commits whole
+            except asyncio.CancelledError:
+                self._abandon()
+                raise
+        await self._end(lambda: self._blocking.__exit__(exception_type), exception_type is None)
 
     async def commit(self) -> None:
         """End the transaction. ConflictError means that nothing was written."""
-        await self._end(self._blocking.commit)
+        await self._end(self._blocking.commit, True)
 
     async def rollback(self) -> None:
         """End the transaction without writing. Does nothing if it has ended."""
-        await self._end(self._blocking.rollback)
+        await self._end(self._blocking.rollback, False)
 
-    async def _end(self, end: Callable[[], None]) -> None:
+    async def _nest(self, outer: _transactions.Transaction) -> None:
+        """Nested transactions take turns, because savepoints form a stack."""
+        lock = outer._nesting = outer._nesting or asyncio.Lock()
+        await lock.acquire()
+        if self._blocking._find_outer() is not outer:  # it has committed meanwhile
+            lock.release()
+            return
+        self._held, self._runner = lock, outer._queue or self._runner
+        self._reads_ahead = False
+        await self._runner.run(lambda: self._blocking._nest(outer))
+
+    async def _end(self, end: Callable[[], None], commits: bool) -> None:
+        self._blocking._leave(commits and not self._blocking._has_ended())
         try:
-            await self._runner.run(end)
+            await self._runner.run(end, writes="data" if commits else None)
         except asyncio.CancelledError:
             self._abandon()
             raise
+        finally:
+            self._release()
 
     def _abandon(self) -> None:
-        self._blocking._take_unreported_writes()  # the database may close first, and would warn
+        self._blocking._leave(False)
         self._runner.submit_cleanup(self._blocking.rollback)
+        self._release()
+
+    def _release(self) -> None:
+        if (lock := self._held) is not None:
+            self._held = None
+            lock.release()
 
     def _holds_resources(self) -> bool:
         return not self._blocking._has_ended()
@@ -82,8 +124,23 @@ class Transaction(Documents):
 class Snapshot(Transaction):
     """A read-only view of one point in time. It holds disk space until it is closed."""
 
+    async def __aenter__(self) -> Snapshot:
+        return self  # calls on the database do not join it
+
     async def close(self) -> None:
         await self.rollback()
+
+
+def apart(method: Callable[Concatenate[Any, P], T], writes: Writes = None
+          ) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:
+    """Like threaded(), for a call that is refused inside a transaction."""
+    async def call(self: Database, /, *arguments: P.args, **options: P.kwargs) -> T:
+        self._require_no_transaction(method.__name__)
+        return await self._runner.run(lambda: method(self._blocking, *arguments, **options),
+                                      writes=writes)
+
+    functools.update_wrapper(call, method)
+    return call
 
 
 class Database(Documents):
@@ -96,23 +153,26 @@ class Database(Documents):
         """Give a blocking database this interface too. Closing either closes both."""
         if not isinstance(database, _database.Database):
             raise TypeError("use `await ashlar.aio.connect(target)` to open a database")
-        super().__init__(database, Pool(THREADS_PER_DATABASE), True)
+        super().__init__(database.outside(), Pool(THREADS_PER_DATABASE, database._running_writes),
+                         True)
+        if database._parent is None:
+            self._block_key = database._block_key
         # A decode hook must run in its caller's context.
         if not hasattr(database, "path") and database._decoding[0] is None:
             self._gets = SharedGets(self._runner)
         self._transacting_tasks = 0
         # A retry may hold the write turn, while writes that wait for it occupy the other threads.
-        self._retry_runner = Pool(THREADS_PER_DATABASE)
+        self._retry_runner = Pool(THREADS_PER_DATABASE, database._running_writes)
 
-    create_index = threaded(_database.Database.create_index)
-    drop_index = threaded(_database.Database.drop_index)
-    rebuild_index = threaded(_database.Database.rebuild_index)
+    create_index = apart(_database.Database.create_index, "indexes")
+    drop_index = apart(_database.Database.drop_index, "indexes")
+    rebuild_index = apart(_database.Database.rebuild_index, "indexes")
     indexes = threaded(_database.Database.indexes)
     batch_jobs = threaded(_database.Database.batch_jobs)
-    remove_batch_job = threaded(_database.Database.remove_batch_job)
-    backup = threaded(_database.Database.backup)
-    checkpoint = threaded(_database.Database.checkpoint)
-    sync = threaded(_database.Database.sync)
+    remove_batch_job = apart(_database.Database.remove_batch_job, "data")
+    backup = apart(_database.Database.backup)
+    checkpoint = apart(_database.Database.checkpoint)
+    sync = apart(_database.Database.sync)
     flush = threaded(_database.Database.flush)
     compact = threaded(_database.Database.compact)
     verify = threaded(_database.Database.verify)
@@ -149,48 +209,64 @@ class Database(Documents):
 
     aclose = close
 
-    def transaction(self, *, isolation: Isolation = "serializable", read_only: bool = False,
+    def outside(self) -> Database:
+        """Return a view of the database whose calls never join a transaction."""
+        return self if self._block_key is None else self._outside
+
+    @functools.cached_property
+    def _outside(self) -> Database:
+        view = copy.copy(self)
+        view._block_key = None
+        vars(view).pop("raw", None)
+        return view
+
+    def transaction(self, *, isolation: Isolation | None = None, read_only: bool = False,
                     durability: Durability | None = None,
                     timeout: Duration | None = None) -> Opening[Transaction]:
-        """Begin a transaction. Only calls on the returned object are part of it."""
-        return self._begin_attempt(-1, False, isolation, read_only, durability, timeout)
+        """Begin a transaction. Calls on the database join it only inside its `async with` block."""
+        return self._begin_attempt(-1, False, (isolation, read_only, durability, timeout))
 
-    def _begin_attempt(self, conflicts: int, is_last: bool, isolation: Isolation, read_only: bool,
-                       durability: Durability | None,
-                       timeout: Duration | None) -> Opening[Transaction]:
+    def _begin_attempt(self, conflicts: int, is_last: bool,
+                       options: _transactions.Options) -> Opening[Transaction]:
         async def begin() -> Transaction:
+            outer = surrounding(self._block_key)
             runner = self._retry_runner if conflicts > 0 else self._runner
-            transaction = await runner.run(lambda: Transaction(
-                self._blocking._begin_attempt(conflicts, is_last, isolation, read_only, durability,
-                                              timeout),
-                SerialQueue(runner), read_only))
-            if not read_only:
-                self._blocking._router.watch(transaction._blocking)  # in the caller's context
+            # The outer one may hold the write turn, for which all of the pool's threads may wait.
+            starter = runner if outer is None else outer._queue or runner
+            transaction = await starter.run(lambda: Transaction(
+                self._blocking._begin_attempt(conflicts, is_last, options),
+                SerialQueue(runner, follows_cancelled=False), options[1]))
+            transaction._blocking._outer = outer
             return transaction
 
         return Opening(begin())
 
     async def transact(self, body: Callable[[Transaction], Awaitable[T]], *, retries: int = 100,
-                       isolation: Isolation = "serializable", durability: Durability | None = None,
+                       isolation: Isolation | None = None, durability: Durability | None = None,
                        timeout: Duration | None = None) -> T:
-        """Return `await body(transaction)` after committing. After a conflict, it runs again."""
-        conflicts, spread = 0, 0.0
+        """Return `await body(transaction)` after committing. After a conflict, it runs again.
+
+        Calls on the database inside `body` join the transaction. A nested transact() is a
+        savepoint, which only the outermost one commits or retries.
+        """
+        conflicts, spread, retries = 0, 0.0, natural("retries", retries)
+        options = isolation, False, durability, timeout
         while True:
             start = time.monotonic()
             self._transacting_tasks += 1
             transaction = None
             try:
-                async with self._begin_attempt(conflicts, conflicts >= retries, isolation, False,
-                                               durability, timeout) as transaction:
+                attempt = self._begin_attempt(conflicts, conflicts >= retries, options)
+                async with attempt as transaction:
                     try:
                         return await body(transaction)
                     except Exception as error:
                         await transaction._check_queued_writes(error)
                         raise
-            except ConflictError as error:
-                if transaction is not None:
-                    transaction._blocking._explain_conflict(str(error))
-                if conflicts >= retries:
+            except ConflictError:
+                is_nested = (surrounding(self._block_key) if transaction is None
+                             else transaction._blocking._outer) is not None
+                if conflicts >= retries or is_nested:
                     raise
                 conflicts += 1
                 # Thousands of tasks may compete, so the pauses must grow with their number.
@@ -219,7 +295,12 @@ class Database(Documents):
             cursor._blocking.open()
             return cursor, ChangeFeed(feed)
 
+        self._require_no_transaction("items_and_changes")
         return await self._runner.run(begin)
+
+    def _require_no_transaction(self, call: str) -> None:
+        if self._block_key is not None and self._blocking._parent is not None:
+            self._blocking._parent._require_no_transaction(call)
 
     def _holds_resources(self) -> bool:
         return not self.closed

@@ -95,12 +95,6 @@ Status Connection::close() {
   return closed;
 }
 
-int Connection::take_unreported_writes() {
-  int count = 0;
-  for (Dependent* dependent : dependents_) count += dependent->take_unreported_writes() ? 1 : 0;
-  return count;
-}
-
 void Connection::wait_for_calls() const {
   while (calls_ > 0) std::this_thread::sleep_for(kClosePollInterval);
 }
@@ -132,7 +126,6 @@ Dependent::~Dependent() {
 
 OpenTransaction::~OpenTransaction() {
   set_needs_routing(false);
-  set_watched(false);
   report_lost_writes();
   if (!is_inherited()) {
     discarded_.clear();
@@ -144,13 +137,8 @@ OpenTransaction::~OpenTransaction() {
   for (auto& cursor : discarded_) leaked = cursor.release();
 }
 
-bool OpenTransaction::take_unreported_writes() {
-  return std::exchange(has_unreported_writes_, false) && !has_ended && !is_inherited();
-}
-
-// The package's Python code normally warns first, but it cannot once the interpreter is ending.
 void OpenTransaction::report_lost_writes() {
-  if (!take_unreported_writes()) return;
+  if (!std::exchange(has_writes, false) || has_ended || is_inherited()) return;
   std::fputs("ashlar: warning: a transaction was never committed; its writes are discarded\n",
              stderr);
 }
@@ -161,7 +149,7 @@ void OpenTransaction::set_needs_routing(bool needs_routing) {
 }
 
 void OpenTransaction::release(Released* released) {
-  report_lost_writes();
+  if (Py_IsInitialized() == 0) report_lost_writes();  // otherwise commit() raises ClosedError
   discarded_.clear();
   released->emplace_back(std::move(transaction));
 }

@@ -51,10 +51,8 @@ class Connection {
   // Stops running queries, waits for all calls, and releases the dependents and the database. In a
   // signal handler that interrupted a call, the interrupted call does this when it returns.
   Status close();
-  // Whether calls on the database must ask its router; see OpenTransaction::set_needs_routing().
+  // Whether a transaction is open that calls on the database may join.
   bool needs_routing() const { return routed_transactions_ != 0; }
-  // Returns the number of transactions for which Dependent::take_unreported_writes() is true.
-  int take_unreported_writes();
 
   std::unique_ptr<Database> database;
 
@@ -89,8 +87,6 @@ class Dependent {
 
   // Gives up the engine objects. No call is using them.
   virtual void release(Released* released) = 0;
-  // Returns true once if it holds uncommitted writes. The caller must warn of their loss.
-  virtual bool take_unreported_writes() { return false; }
   Connection& connection() const { return *connection_; }
   bool is_inherited() const { return forks_ != Connection::process_forks_; }
   void require_open() const {
@@ -115,39 +111,28 @@ class OpenTransaction final : public Dependent {
   ~OpenTransaction() override;
 
   void release(Released* released) override;
-  bool take_unreported_writes() override;
-  // A bound transaction needs routing until it ends, because calls on the database may join it.
-  // Another needs it until its first use, to notice the writes that bypass it.
+  // Counts the transaction for Connection::needs_routing().
   void set_needs_routing(bool needs_routing);
   void note_call(Access access) {
     was_used = true;
-    if (access == Access::kWrite && !read_only) has_unreported_writes_ = true;
-    if (needs_routing_ && !is_bound) set_needs_routing(false);
+    has_writes |= access == Access::kWrite;
   }
-  // While a transaction may write, the keys that its context writes elsewhere are recorded.
-  void set_watched(bool is_watched) {
-    watched_count += static_cast<int>(is_watched) - static_cast<int>(is_watched_);
-    is_watched_ = is_watched;
-  }
+  // Prints a line if writes are about to be discarded, where no caller can be told.
+  void report_lost_writes();
   // Destroys a cursor of this transaction; later, if a call is using the transaction now.
   void discard(std::unique_ptr<Resource> cursor);
 
   std::unique_ptr<Transaction> transaction;
   bool read_only = false;
-  bool is_bound = false;  // it comes from begin_transaction()
   bool was_used = false;
+  bool has_writes = false;
   bool has_ended = false;
-  std::vector<std::string> outside_writes;
-  static inline int watched_count = 0;
+  bool has_nested = false;  // another handle has used it as a nested transaction
 
  private:
   friend class Call;
 
-  void report_lost_writes();
-
   bool needs_routing_ = false;
-  bool is_watched_ = false;
-  bool has_unreported_writes_ = false;
   std::mutex turn_;            // taken without the GIL
   std::atomic<int> calls_{0};  // that hold or wait for turn_
   std::vector<std::unique_ptr<Resource>> discarded_;

@@ -5,7 +5,6 @@
 
 #include "ashlar/query.h"
 #include "json.h"
-#include "usage.h"
 
 namespace ashlar::python {
 namespace {
@@ -21,7 +20,9 @@ bool equals(PyObject* object, const char* ascii) {
   return PyUnicode_Check(object) && PyUnicode_CompareWithASCIIString(object, ascii) == 0;
 }
 
-double seconds_of(PyObject* duration, const char* name) {
+}  // namespace
+
+double to_seconds(PyObject* duration, const char* name) {
   const bool is_number = PyNumber_Check(duration) && !PyBool_Check(duration);
   if (!is_number && !PyObject_HasAttrString(duration, "total_seconds")) {
     fail(PyExc_TypeError, "%s must be seconds or a timedelta, not %U", name,
@@ -34,7 +35,21 @@ double seconds_of(PyObject* duration, const char* name) {
   return seconds;
 }
 
-}  // namespace
+void refuse_timestamp(PyObject* duration, double seconds) {
+  constexpr std::chrono::years kSinceEpochIn2020{50}, kMargin{2};
+  const std::chrono::duration<double> length(seconds);
+  if (length >= kSinceEpochIn2020 && PyNumber_Check(duration) != 0 &&
+      std::chrono::abs(length - std::chrono::system_clock::now().time_since_epoch()) <= kMargin) {
+    fail("InvalidArgumentError",
+         "a time to live is seconds from now, but this number is a timestamp; pass a timedelta, or "
+         "give expire() a datetime");
+  }
+}
+
+void require_integer(PyObject* number, const char* name) {
+  if (PyBool_Check(number) || PyIndex_Check(number) == 0)
+    fail(PyExc_TypeError, "%s must be an int, not %U", name, type_name(number).get());
+}
 
 Bytes Bytes::of_other_key(PyObject* key) {
   if (!PyUnicode_Check(key)) {
@@ -77,6 +92,7 @@ std::vector<IndexField> to_fields(PyObject* list) {
 
 uint64_t to_count(PyObject* count, const char* name) {
   if (count == Py_None) return UINT64_MAX;
+  require_integer(count, name);
   const Py_ssize_t number = PyNumber_AsSsize_t(count, nullptr);  // clips instead of overflowing
   if (number >= 0) return static_cast<uint64_t>(number);
   if (PyErr_Occurred()) throw PythonError();
@@ -85,7 +101,7 @@ uint64_t to_count(PyObject* count, const char* name) {
 
 std::chrono::milliseconds to_duration(PyObject* duration, const char* name) {
   if (duration == nullptr || duration == Py_None) return {};
-  const double seconds = seconds_of(duration, name);
+  const double seconds = to_seconds(duration, name);
   if (!(seconds > 0 && seconds <= kMaximumDurationSeconds)) {
     fail("InvalidArgumentError",
          std::string(name) + " must be positive and at most 1e11 seconds, or None for no limit");
@@ -95,7 +111,7 @@ std::chrono::milliseconds to_duration(PyObject* duration, const char* name) {
 
 std::chrono::milliseconds to_ttl(PyObject* ttl) {
   const std::chrono::milliseconds duration = to_duration(ttl, "ttl");
-  if (duration.count() != 0) check_duration(duration);
+  if (duration.count() != 0) refuse_timestamp(ttl, std::chrono::duration<double>(duration).count());
   return duration;
 }
 

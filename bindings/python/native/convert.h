@@ -66,8 +66,14 @@ class Buffer {
 std::string to_string(PyObject* text);
 std::vector<std::string> to_strings(PyObject* list);
 std::vector<IndexField> to_fields(PyObject* list);
+// Refuses a bool too.
+void require_integer(PyObject* number, const char* name);
 // A natural number; None is UINT64_MAX.
 uint64_t to_count(PyObject* count, const char* name);
+// A number, or the length of a timedelta.
+double to_seconds(PyObject* duration, const char* name);
+// Refuses a time to live that is a number within two years of time.time().
+void refuse_timestamp(PyObject* duration, double seconds);
 // Positive seconds or a timedelta, rounded up; null or None is zero.
 std::chrono::milliseconds to_duration(PyObject* duration, const char* name);
 std::chrono::milliseconds to_ttl(PyObject* ttl);

@@ -7,6 +7,10 @@ namespace ashlar::python {
 namespace {
 
 PyTypeObject* handle_type = nullptr;
+// From _blocks.py.
+PyObject* get_blocks = nullptr;
+PyObject* surrounding_function = nullptr;
+PyObject* note_write_function = nullptr;
 
 Ref new_handle(PyTypeObject* type, PyObject*, PyObject*) {
   return Object<Handle>::make(type);
@@ -61,7 +65,7 @@ Options to_options(PyObject* settings) {
 }
 
 template <typename Open>
-Ref attach_database(PyObject* self, PyObject* router, bool survives_fork, const Open& open) {
+Ref attach_database(PyObject* self, PyObject* block_key, bool survives_fork, const Open& open) {
   auto connection = std::make_shared<Connection>(survives_fork);
   check(Call::run({*connection}, [&] {
     auto opened = open();
@@ -69,25 +73,25 @@ Ref attach_database(PyObject* self, PyObject* router, bool survives_fork, const 
     connection->database = *std::move(opened);
     return Status();
   }));
-  attach(self, std::move(connection)).router = Ref::to(router);
+  attach(self, std::move(connection)).block_key = Ref::to(block_key);
   return Ref::none();
 }
 
 Ref open_database(PyObject* self, PyObject* arguments) {
   const char* path;
-  PyObject *settings, *router;
-  parse(arguments, "yO!O:open", &path, &PyTuple_Type, &settings, &router);
+  PyObject *settings, *block_key;
+  parse(arguments, "yO!O:open", &path, &PyTuple_Type, &settings, &block_key);
   const Options options = to_options(settings);
-  return attach_database(self, router, false, [&] { return Database::open(path, options); });
+  return attach_database(self, block_key, false, [&] { return Database::open(path, options); });
 }
 
 Ref open_memory(PyObject* self, PyObject* arguments) {
-  PyObject *size_limit, *memory_budget, *router;
-  parse(arguments, "OOO:memory", &size_limit, &memory_budget, &router);
+  PyObject *size_limit, *memory_budget, *block_key;
+  parse(arguments, "OOO:memory", &size_limit, &memory_budget, &block_key);
   Database::MemoryOptions options{.logger = [](LogLevel, std::string_view) {}};
   if (size_limit != Py_None) options.size_limit = to_count(size_limit, "size_limit");
   if (memory_budget != Py_None) options.memory_budget = to_count(memory_budget, "memory_budget");
-  return attach_database(self, router, false, [&] { return Database::memory(options); });
+  return attach_database(self, block_key, false, [&] { return Database::memory(options); });
 }
 
 // The warning of the connect() that this thread is in.
@@ -106,9 +110,9 @@ void report_unused_option(LogLevel /*level*/, std::string_view message) {
 // Returns the folder or the URL without its password, and a warning or "".
 Ref connect_database(PyObject* self, PyObject* arguments) {
   const char *target, *user, *password, *ca_file, *certificate_file, *key_file;
-  PyObject *settings, *lock_wait, *timeout, *router;
+  PyObject *settings, *lock_wait, *timeout, *block_key;
   parse(arguments, "yO!OOszyyyO:connect", &target, &PyTuple_Type, &settings, &lock_wait, &timeout,
-        &user, &password, &ca_file, &certificate_file, &key_file, &router);
+        &user, &password, &ca_file, &certificate_file, &key_file, &block_key);
   ConnectOptions options{to_options(settings),
                          to_duration(timeout, "timeout"),
                          user,
@@ -122,7 +126,7 @@ Ref connect_database(PyObject* self, PyObject* arguments) {
   std::string warning;
   const auto forget = [](const std::string* /*own*/) { option_warning = nullptr; };
   const std::unique_ptr<std::string, decltype(forget)> collecting(option_warning = &warning);
-  attach_database(self, router, true, [&] { return Database::connect(target, options); });
+  attach_database(self, block_key, true, [&] { return Database::connect(target, options); });
   const Ref path = make_str(handle_of(self).open_connection().database->path());
   return Ref(PyTuple_Pack(2, path.get(), make_str(warning).get()));
 }
@@ -150,22 +154,46 @@ Ref require_open(PyObject* self, PyObject*) {
   return Ref::none();
 }
 
-Ref become_raw_view(PyObject* self, PyObject* arguments) {
-  PyObject* parent;
-  parse(arguments, "O!", handle_type, &parent);
-  Handle& view = attach(self, handle_of(parent).connection);
-  view.transaction = handle_of(parent).transaction;
-  if (PyObject* const router = handle_of(parent).router.get()) view.router = Ref::to(router);
-  view.codec.raw = true;
+Ref set_failure(PyObject* self, PyObject* message) {
+  handle_of(self).failure = ": " + to_string(message);
+  return Ref::none();
+}
+
+// A view is raw, or else it never joins a transaction.
+Ref become_view(PyObject* self, PyObject* arguments) {
+  PyObject* parent_object;
+  int is_raw;
+  parse(arguments, "O!p", handle_type, &parent_object, &is_raw);
+  const Handle& parent = handle_of(parent_object);
+  Handle& view = attach(self, parent.connection);
+  view.transaction = parent.transaction;
+  view.is_read_only = parent.is_read_only;
+  view.failure = parent.failure;
+  view.codec = is_raw != 0 ? Codec{.raw = true} : parent.codec.copy();
+  if (is_raw != 0) view.block_key = Ref::to_optional(parent.block_key.get());
+  return Ref::none();
+}
+
+// The handle's calls go to the transaction of `outer`, until _end() ends its own.
+Ref share_transaction(PyObject* self, PyObject* arguments) {
+  PyObject* outer_object;
+  parse(arguments, "O!", handle_type, &outer_object);
+  Handle& handle = handle_of(self);
+  const Handle& outer = handle_of(outer_object);
+  if (!handle.transaction || !outer.transaction || handle.own_transaction)
+    fail(PyExc_TypeError, "the transaction cannot be nested");
+  handle.own_transaction = std::exchange(handle.transaction, outer.transaction);
+  handle.transaction->has_nested = true;
+  handle.is_read_only |= outer.is_read_only;
   return Ref::none();
 }
 
 Ref begin_transaction(PyObject* self, PyObject* arguments) {
   PyObject *parent, *durability, *timeout;
   const char* isolation;
-  int read_only, binds, conflicts = -1, is_last = 0;
+  int read_only, is_joinable, conflicts = -1, is_last = 0;
   parse(arguments, "O!spOOp|ip:transaction", handle_type, &parent, &isolation, &read_only,
-        &durability, &timeout, &binds, &conflicts, &is_last);
+        &durability, &timeout, &is_joinable, &conflicts, &is_last);
   const TransactionOptions options{.isolation = to_isolation(isolation),
                                    .read_only = read_only != 0,
                                    .durability = to_durability(durability),
@@ -174,9 +202,7 @@ Ref begin_transaction(PyObject* self, PyObject* arguments) {
   Connection& connection = handle_of(parent).open_connection();
   auto begun = std::make_shared<OpenTransaction>(handle_of(parent).connection);
   begun->read_only = options.read_only;
-  begun->is_bound = binds != 0;
-  begun->set_needs_routing(!options.read_only);
-  begun->set_watched(!options.read_only);
+  begun->set_needs_routing(is_joinable != 0);
   const auto begin = [&] {
     begun->transaction = std::make_unique<Transaction>(
         connection.database->begin_attempt(conflicts, is_last != 0, options));
@@ -186,6 +212,7 @@ Ref begin_transaction(PyObject* self, PyObject* arguments) {
   connection.survives_fork() || conflicts > 0 ? Call::run({connection}, begin) : begin();
   Handle& handle = attach(self, handle_of(parent).connection);
   handle.transaction = std::move(begun);
+  handle.is_read_only = options.read_only;
   handle.codec = handle_of(parent).codec.copy();
   return Ref::none();
 }
@@ -211,17 +238,16 @@ Ref end_transaction(PyObject* self, PyObject* arguments) {
   parse(arguments, "p", &commits);
   Handle& handle = handle_of(self);
   if (handle.transaction == nullptr) fail(PyExc_TypeError, "the object is not a transaction");
+  if (handle.own_transaction) handle.transaction = std::move(handle.own_transaction);
   Status status;
   bool has_run = false;
   const auto note_end = [&] {
     handle.transaction->has_ended = true;
     handle.transaction->set_needs_routing(false);
-    handle.transaction->set_watched(false);
   };
   // Closing the database has rolled it back already.
   if (commits != 0 || (handle.connection->is_open() && !handle.transaction->is_inherited())) {
-    // A close() on another thread waits for this call, so it discards nothing.
-    handle.transaction->take_unreported_writes();
+    handle.transaction->has_writes = false;  // the caller learns what becomes of them
     try {
       status = run_on_transaction(handle, [&](Transaction& transaction) {
         has_run = true;
@@ -240,30 +266,22 @@ Ref end_transaction(PyObject* self, PyObject* arguments) {
 }
 
 Ref has_ended(PyObject* self, PyObject*) {
-  const auto& transaction = handle_of(self).transaction;
+  const Handle& handle = handle_of(self);
+  const auto& transaction = handle.own_transaction ? handle.own_transaction : handle.transaction;
   if (transaction == nullptr || transaction->has_ended) return Ref::boolean(true);
   // A child's calls on the database must not join a transaction of its parent.
   return Ref::boolean(transaction->is_inherited() && transaction->connection().survives_fork());
 }
 
-Ref explain_conflict(PyObject* self, PyObject* message) {
+template <bool OpenTransaction::* Flag>
+Ref transaction_flag(PyObject* self, PyObject*) {
   const auto& transaction = handle_of(self).transaction;
-  if (transaction == nullptr) fail(PyExc_TypeError, "the object is not a transaction");
-  if (const auto warning = check_conflict(to_string(message), transaction->outside_writes))
-    show(*warning);
+  return Ref::boolean(transaction != nullptr && (*transaction).*Flag);
+}
+
+Ref report_lost_writes(PyObject* self, PyObject*) {
+  if (const auto& transaction = handle_of(self).transaction) transaction->report_lost_writes();
   return Ref::none();
-}
-
-Ref was_used(PyObject* self, PyObject*) {
-  const auto& transaction = handle_of(self).transaction;
-  return Ref::boolean(transaction != nullptr && transaction->was_used);
-}
-
-// Covers the handle's transaction, or all transactions of a database.
-Ref take_unreported_writes(PyObject* self, PyObject*) {
-  const Handle& handle = handle_of(self);
-  if (handle.transaction) return Ref::boolean(handle.transaction->take_unreported_writes());
-  return Ref::boolean(handle.connection && handle.connection->take_unreported_writes() > 0);
 }
 
 Ref confirm_writes(PyObject* self, PyObject*) {
@@ -283,23 +301,26 @@ Ref with_savepoint(PyObject* self, PyObject* name) {
 
 }  // namespace
 
-std::shared_ptr<OpenTransaction> Handle::ask_router(Access access) const {
-  const Ref chosen = call_function(router.get(), access == Access::kWrite ? Py_True : Py_False);
-  if (PyObject_TypeCheck(chosen.get(), handle_type) == 0) return nullptr;
-  return handle_of(chosen.get()).transaction;
+std::shared_ptr<OpenTransaction> Handle::transaction_for(Access access) const {
+  std::shared_ptr<OpenTransaction> chosen = transaction;
+  chosen->require_open();
+  if (access == Access::kWrite) {
+    if (is_read_only) {
+      fail("InvalidArgumentError",
+           "the transaction or snapshot is read-only; to write beside it, use db.outside()");
+    }
+    if (chosen->has_nested) call_function(note_write_function);
+  }
+  chosen->note_call(access);
+  return chosen;
 }
 
-void Handle::note_write(const OpenTransaction* writer, std::string_view key) {
-  constexpr std::size_t kMaximumKeys = 1000;
-  const Ref entries = surrounding_transactions();
-  for (Py_ssize_t at = 0; at < PyTuple_Size(entries.get()); ++at) {
-    const Ref handle(PyObject_CallNoArgs(PyTuple_GetItem(PyTuple_GetItem(entries.get(), at), 1)));
-    OpenTransaction* const other =
-        handle.get() == Py_None ? nullptr : handle_of(handle.get()).transaction.get();
-    if (other != nullptr && other != writer && !other->has_ended &&
-        other->outside_writes.size() < kMaximumKeys)
-      other->outside_writes.emplace_back(key);
-  }
+std::shared_ptr<OpenTransaction> Handle::surrounding_for(Access access) const {
+  if (block_key.get() == nullptr || PyTuple_Size(Ref(PyObject_CallNoArgs(get_blocks)).get()) == 0)
+    return nullptr;
+  const Ref chosen = call_function(surrounding_function, block_key.get());
+  if (PyObject_TypeCheck(chosen.get(), handle_type) == 0) return nullptr;
+  return handle_of(chosen.get()).transaction_for(access);
 }
 
 std::chrono::milliseconds options_for(const Transaction& /*target*/, const WriteOptions& options) {
@@ -312,6 +333,12 @@ std::chrono::milliseconds options_for(const Transaction& /*target*/, const Write
 }
 
 Ref make_handle_type() {
+  const Ref module(PyImport_ImportModule("ashlar._blocks"));
+  const Ref blocks(PyObject_GetAttrString(module.get(), "BLOCKS"));
+  get_blocks = Ref(PyObject_GetAttrString(blocks.get(), "get")).release();
+  surrounding_function = Ref(PyObject_GetAttrString(module.get(), "surrounding")).release();
+  note_write_function = Ref(PyObject_GetAttrString(module.get(), "note_write")).release();
+
   static Methods methods = {
       {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, nullptr},
       method<set_hooks>("_set_hooks"),
@@ -321,14 +348,16 @@ Ref make_handle_type() {
       method<close_handle>("_close", METH_NOARGS),
       method<is_closed>("_is_closed", METH_NOARGS),
       method<require_open>("_require_open", METH_NOARGS),
-      method<become_raw_view>("_view"),
+      method<set_failure>("_set_failure", METH_O),
+      method<become_view>("_view"),
+      method<share_transaction>("_share"),
       method<begin_transaction>("_begin"),
       method<pause_after>("_pause_after"),
       method<confirm_writes>("_confirm_writes", METH_NOARGS),
       method<end_transaction>("_end"),
-      method<explain_conflict>("_explain_conflict", METH_O),
-      method<was_used>("_was_used", METH_NOARGS),
-      method<take_unreported_writes>("_take_unreported_writes", METH_NOARGS),
+      method<transaction_flag<&OpenTransaction::was_used>>("_was_used", METH_NOARGS),
+      method<transaction_flag<&OpenTransaction::has_writes>>("_has_writes", METH_NOARGS),
+      method<report_lost_writes>("_report_lost_writes", METH_NOARGS),
       method<has_ended>("_has_ended", METH_NOARGS),
       method<with_savepoint<&Transaction::savepoint>>("_savepoint", METH_O),
       method<with_savepoint<&Transaction::rollback_to>>("_rollback_to", METH_O),

@@ -16,34 +16,37 @@ namespace ashlar::python {
 // Empty when made, and filled once by _open(), _begin() or _view().
 struct Handle {
   Connection& open_connection() const {
-    if (connection == nullptr) fail("ClosedError", "the database was never opened");
+    if (connection == nullptr) fail("ClosedError", "the database was never opened" + failure);
     connection->require_open();
     return *connection;
   }
-  // Its own transaction, or else the one that the calling thread or task began, or else the
-  // database. May run Python code. A write gives its key, if it has only one.
-  Scope scope(Access access = Access::kRead, std::string_view key = {}) const {
-    Scope chosen{open_connection(), transaction};
-    if (transaction) transaction->require_open();
-    if (!transaction && connection->needs_routing()) chosen.transaction = ask_router(access);
-    if (chosen.transaction) chosen.transaction->note_call(access);
-    if (access == Access::kWrite && OpenTransaction::watched_count > (chosen.transaction ? 1 : 0))
-      note_write(chosen.transaction.get(), key);
+  // Its own transaction, or else the one whose block the caller is in, or else the database. May
+  // run Python code.
+  Scope scope(Access access = Access::kRead) const {
+    Scope chosen{open_connection()};
+    if (transaction) {
+      chosen.transaction = transaction_for(access);
+    } else if (connection->needs_routing()) {
+      chosen.transaction = surrounding_for(access);
+    }
     return chosen;
   }
-  // Like run_briefly(), for a write to the key.
+  // Like run_briefly(), for a write.
   template <typename Work>
-  auto write_briefly(std::string_view key, Work&& work) const {
-    const Scope chosen = scope(Access::kWrite, key);
+  auto write_briefly(Work&& work) const {
+    const Scope chosen = scope(Access::kWrite);
     return showing_warnings([&] { return run_briefly(chosen, work); });
   }
-  // Tells the caller's other transactions.
-  static void note_write(const OpenTransaction* writer, std::string_view key);
-  std::shared_ptr<OpenTransaction> ask_router(Access access) const;
+  std::shared_ptr<OpenTransaction> transaction_for(Access access) const;
+  std::shared_ptr<OpenTransaction> surrounding_for(Access access) const;
 
   std::shared_ptr<Connection> connection;
   std::shared_ptr<OpenTransaction> transaction;
-  Ref router;  // Router.route() of _router.py; set if `transaction` is not
+  // While `transaction` is that of a surrounding block, the one that this handle began.
+  std::shared_ptr<OpenTransaction> own_transaction;
+  bool is_read_only = false;
+  Ref block_key;        // the key of its blocks in _blocks.py, if its calls may join one
+  std::string failure;  // why there is no connection
   Codec codec;
 };
 

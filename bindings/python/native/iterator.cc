@@ -129,25 +129,34 @@ bool Iteration::refill() {
                            (!scope_.transaction || scope_.transaction->read_only);
   if (reads_ahead) rows_to_read_ = std::min(2 * rows_to_read_, kMaximumRowsAhead);
   is_finished_ = rows_.is_used_up();
+  has_yielded_ |= !is_finished_;
   if (is_finished_) drop_source();
   return !is_finished_;
 }
 
+void Iteration::note_token() {
+  // The engine's range is on its first document before the caller has seen that.
+  if (is_finished_ || !has_yielded_) return;
+  require_open();
+  last_token_ = Call::run(scope_, [&] { return source_->resume_token(); });
+}
+
 Ref Iteration::resume_token() {
   const Turn turn(*this);
-  if (!is_finished_) {
-    // The engine's range is on its first document before the caller has seen that.
-    if (rows_.size_bytes() == 0) return Ref::none();
-    require_open();
-    last_token_ = Call::run(scope_, [&] { return source_->resume_token(); });
+  if (shape_ != Shape::kDocuments)
+    fail("InvalidArgumentError", "only a cursor from find() has a resume token");
+  if (has_rows_ && !has_yielded_) {
+    fail("InvalidArgumentError",
+         "a resume token marks the last row read; read the rows before calling resume_token()");
   }
+  note_token();
   return last_token_.empty() ? Ref::none() : make_str(last_token_);
 }
 
 void Iteration::close() {
-  if (shape_ == Shape::kDocuments && failure_.ok() && connection().is_open() && !is_inherited())
-    resume_token();
   const Turn turn(*this);
+  if (shape_ == Shape::kDocuments && failure_.ok() && connection().is_open() && !is_inherited())
+    note_token();
   is_finished_ = true;
   drop_source();
 }
@@ -163,7 +172,7 @@ Ref make_cursor_type() {
       method<cursor_resume_token>("resume_token", METH_NOARGS,
                                   "resume_token($self)\n--\n\n"
                                   "Return the `after` argument that continues find() after the "
-                                  "last document yielded, or None if there was none."),
+                                  "last document yielded, or None if the page is empty."),
       method<cursor_close>("close", METH_NOARGS,
                            "close($self)\n--\n\nEnd the iteration and release its snapshot."),
       method<cursor_enter>("__enter__", METH_NOARGS),

@@ -115,6 +115,7 @@ class Iteration final : public Dependent {
   class Turn;
 
   bool refill();
+  void note_token();
   void drop_source();
   Ref make_key(std::string_view key) const;
   Ref make_pair(Ref key, Ref value);
@@ -129,6 +130,7 @@ class Iteration final : public Dependent {
   Status failure_;
   std::string last_token_;
   bool has_rows_ = false;
+  bool has_yielded_ = false;
   bool is_running_ = false;
   bool is_finished_ = false;
 };

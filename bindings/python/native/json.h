@@ -25,13 +25,18 @@ struct Codec {
   Ref decimal_type{};  // if set, it is stored as a number, and read in place of float
 };
 
+// What a text is for. _codec.py has the same numbers.
+enum class Purpose : unsigned char { kValue, kFilter, kUpdate };
+
 // Appends what json.dumps(value, separators=(",", ":"), ensure_ascii=False) returns, as UTF-8 with
 // lone surrogates escaped. Values of other types go to substitute() of _codec.py, with the hook
-// and `is_filter`.
+// and `purpose`.
 //   TypeError             a value that JSON does not have, or a dict key that is not a str.
-//   InvalidArgumentError  NaN, an infinity, a cycle, or nesting beyond kMaximumJsonDepth.
+//   InvalidArgumentError  NaN, an infinity, a surrogate pair, a cycle, or nesting beyond
+//                         kMaximumJsonDepth.
 //   TooLargeError         the text exceeds 1 GiB.
-void encode_json(PyObject* value, const Codec& codec, std::string* text, bool is_filter = false);
+void encode_json(PyObject* value, const Codec& codec, std::string* text,
+                 Purpose purpose = Purpose::kValue);
 // Must be called once before encode_json().
 void import_codec();
 

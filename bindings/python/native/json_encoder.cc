@@ -39,10 +39,10 @@ struct Field {
 
 class Encoder {
  public:
-  Encoder(const Codec& codec, std::string* text, bool is_filter)
+  Encoder(const Codec& codec, std::string* text, Purpose purpose)
       : hook_(codec.encode_hook.get() ? codec.encode_hook.get() : Py_None),
         decimal_type_(reinterpret_cast<PyTypeObject*>(codec.decimal_type.get())),
-        is_filter_(is_filter ? Py_True : Py_False),
+        purpose_(purpose),
         text_(*text) {}
 
   void add(PyObject* value, const Field& field) {
@@ -64,16 +64,20 @@ class Encoder {
     } else if (PyFloat_Check(value)) {
       add_float(PyFloat_AsDouble(value), field);
     } else if (decimal_type_ != nullptr && PyObject_TypeCheck(value, decimal_type_)) {
-      const Ref digits = call_function(decimal_function, value, field.path().get(), is_filter_);
+      const Ref digits =
+          call_function(decimal_function, value, field.path().get(), purpose().get());
       text_ += utf8_of(digits.get()).value_or("");
     } else {
-      add(call_function(substitute_function, value, hook_, field.path().get(), is_filter_).get(),
+      add(call_function(substitute_function, value, hook_, field.path().get(), purpose().get())
+              .get(),
           deeper(field));
     }
     if (text_.size() > kMaximumTextBytes) fail("TooLargeError", "the JSON text exceeds 1 GiB");
   }
 
  private:
+  Ref purpose() const { return Ref(PyLong_FromLong(std::to_underlying(purpose_))); }
+
   static Field deeper(const Field& field) {
     if (field.depth < kMaximumJsonDepth) return {&field, field.depth + 1};
     fail("InvalidArgumentError", "the value contains itself, or is nested more than " +
@@ -126,7 +130,16 @@ class Encoder {
       add_utf8(*utf8);
     } else {
       const Py_ssize_t length = PyUnicode_GetLength(string);
-      for (Py_ssize_t i = 0; i < length; ++i) add_character(PyUnicode_ReadChar(string, i));
+      Py_UCS4 previous = 0;
+      for (Py_ssize_t i = 0; i < length; ++i) {
+        const Py_UCS4 code = PyUnicode_ReadChar(string, i);
+        if (std::exchange(previous, code) >> 10 == 0xd800 >> 10 && code >> 10 == 0xdc00 >> 10) {
+          fail("InvalidArgumentError",
+               "a surrogate pair in a str would be read back as one character; join it with "
+               "text.encode('utf-16', 'surrogatepass').decode('utf-16')");
+        }
+        add_character(code);
+      }
     }
     text_ += '"';
   }
@@ -214,7 +227,7 @@ class Encoder {
 
   PyObject* const hook_;
   PyTypeObject* const decimal_type_;
-  PyObject* const is_filter_;
+  const Purpose purpose_;
   std::string& text_;
 };
 
@@ -227,8 +240,8 @@ void import_codec() {
   describe_function = Ref(PyObject_GetAttrString(codec.get(), "describe_field")).release();
 }
 
-void encode_json(PyObject* value, const Codec& codec, std::string* text, bool is_filter) {
-  Encoder(codec, text, is_filter).add(value, {});
+void encode_json(PyObject* value, const Codec& codec, std::string* text, Purpose purpose) {
+  Encoder(codec, text, purpose).add(value, {});
 }
 
 }  // namespace ashlar::python

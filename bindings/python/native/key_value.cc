@@ -34,7 +34,7 @@ void write_value(const Handle& handle, PyObject* key_object, PyObject* value,
   const Bytes key = Bytes::of_key(key_object);
   const auto write = [&](std::string_view bytes) {
     check(handle.write_briefly(
-        key.view(), [&](auto& to) { return to.set(key.view(), bytes, options_for(to, options)); }));
+        [&](auto& to) { return to.set(key.view(), bytes, options_for(to, options)); }));
   };
   if (handle.codec.raw) return write(Bytes::of_value(value).view());
   Buffer json;
@@ -44,8 +44,7 @@ void write_value(const Handle& handle, PyObject* key_object, PyObject* value,
 
 void remove_key(const Handle& handle, PyObject* key_object, const WriteOptions& options) {
   const Bytes key = Bytes::of_key(key_object);
-  check(handle.write_briefly(key.view(),
-                             [&](auto& from) { return delete_key(from, key.view(), options); }));
+  check(handle.write_briefly([&](auto& from) { return delete_key(from, key.view(), options); }));
 }
 
 int contains(PyObject* self, PyObject* key_object) {
@@ -103,11 +102,11 @@ int assign_item(PyObject* self, PyObject* key, PyObject* value) {
   return 0;
 }
 
-template <bool IsFilter>
+template <Purpose Use>
 Ref encode_value(PyObject* self, PyObject* value) {
   if (handle_of(self).codec.raw) return make_bytes(Bytes::of_value(value).view());
   Buffer json;
-  encode_json(value, handle_of(self).codec, &json.text, IsFilter);
+  encode_json(value, handle_of(self).codec, &json.text, Use);
   return make_bytes(json.text);
 }
 
@@ -162,26 +161,21 @@ Ref write_batch(PyObject* self, PyObject* arguments) {
   for (Py_ssize_t i = 0; i < PyTuple_Size(writes); ++i) {
     add_write(PyTuple_GetItem(writes, i), &batch);
   }
-  std::string_view last_key;
-  if (OpenTransaction::watched_count > 0) {
-    const OpenTransaction* const writer = handle_of(self).transaction.get();
-    batch.for_each_write(
-        [&](const Batch::Write& each) { Handle::note_write(writer, last_key = each.key); });
-  }
-  check(run(handle_of(self).scope(Access::kWrite, last_key),
+  check(run(handle_of(self).scope(Access::kWrite),
             [&](auto& to) { return to.write(batch, options_for(to, options)); }));
   return Ref::none();
 }
 
 Ref increment(PyObject* self, PyObject* arguments) {
-  PyObject *key_object, *ttl;
-  long long amount;
-  parse(arguments, "OLO:increment", &key_object, &amount, &ttl);
+  PyObject *key_object, *amount_object, *ttl;
+  parse(arguments, "OOO", &key_object, &amount_object, &ttl);
+  require_integer(amount_object, "amount");
+  const long long amount = PyLong_AsLongLong(amount_object);
+  if (amount == -1 && PyErr_Occurred() != nullptr) throw PythonError();
   const Bytes key = Bytes::of_key(key_object);
   const WriteOptions options{.ttl = to_ttl(ttl)};
-  return Ref(PyLong_FromLongLong(check(handle_of(self).write_briefly(key.view(), [&](auto& in) {
-    return in.increment(key.view(), amount, options_for(in, options));
-  }))));
+  return Ref(PyLong_FromLongLong(check(handle_of(self).write_briefly(
+      [&](auto& in) { return in.increment(key.view(), amount, options_for(in, options)); }))));
 }
 
 // Takes stored bytes, and None for an absent key.
@@ -194,9 +188,14 @@ Ref compare_and_set(PyObject* self, PyObject* arguments) {
   const auto expected = optional(expected_object), desired = optional(desired_object);
   const Bytes key = Bytes::of_key(key_object);
   const WriteOptions options{.ttl = to_ttl(ttl)};
-  return Ref::boolean(check(handle_of(self).write_briefly(key.view(), [&](auto& in) {
+  return Ref::boolean(check(handle_of(self).write_briefly([&](auto& in) {
     return in.compare_and_set(key.view(), expected, desired, options_for(in, options));
   })));
+}
+
+Ref check_ttl(PyObject* /*self*/, PyObject* ttl) {
+  to_ttl(ttl);
+  return Ref::none();
 }
 
 Ref seconds_left(PyObject* self, PyObject* key_object) {
@@ -223,28 +222,28 @@ Ref get_collection(PyObject* self, PyObject* key_object) {
 
 Ref persist(PyObject* self, PyObject* key_object) {
   const Bytes key = Bytes::of_key(key_object);
-  check(
-      handle_of(self).write_briefly(key.view(), [&](auto& in) { return in.persist(key.view()); }));
+  check(handle_of(self).write_briefly([&](auto& in) { return in.persist(key.view()); }));
   return Ref::none();
 }
 
 Ref expire(PyObject* self, PyObject* arguments) {
-  PyObject* key_object;
-  double timestamp;
+  PyObject *key_object, *when;
   int is_from_now;
-  parse(arguments, "Odp", &key_object, &timestamp, &is_from_now);
-  // Python's clock may be a test's.
-  const std::chrono::duration<double> now = std::chrono::system_clock::now().time_since_epoch();
-  if (is_from_now != 0) check_duration(std::chrono::duration<double>(timestamp));
-  if (is_from_now != 0) timestamp += now.count();
+  parse(arguments, "OOp", &key_object, &when, &is_from_now);
+  double timestamp = to_seconds(when, "when");
+  if (is_from_now != 0) {
+    refuse_timestamp(when, timestamp);
+    // Python's clock may be a test's.
+    const std::chrono::duration<double> now = std::chrono::system_clock::now().time_since_epoch();
+    timestamp += now.count();
+  }
   if (!(timestamp <= kLatestExpirySeconds)) {
     fail("InvalidArgumentError", "the expiry must be a time before the year 2261");
   }
   const std::chrono::system_clock::time_point at(std::chrono::ceil<std::chrono::milliseconds>(
       std::chrono::duration<double>(std::max(timestamp, 0.0))));
   const Bytes key = Bytes::of_key(key_object);
-  check(handle_of(self).write_briefly(key.view(),
-                                      [&](auto& in) { return in.expire(key.view(), at); }));
+  check(handle_of(self).write_briefly([&](auto& in) { return in.expire(key.view(), at); }));
   return Ref::none();
 }
 
@@ -311,8 +310,10 @@ Methods key_value_methods() {
       method<del>("delete", kFast,
                   "delete($self, key, durability=None)\n--\n\nDelete the key, if it exists."),
       method<exists>("exists", kFast, "exists($self, key)\n--\n\nReturn whether the key exists."),
-      method<encode_value<false>>("_encode", METH_O),
-      method<encode_value<true>>("_encode_filter", METH_O),
+      method<encode_value<Purpose::kValue>>("_encode", METH_O),
+      method<encode_value<Purpose::kFilter>>("_encode_filter", METH_O),
+      method<encode_value<Purpose::kUpdate>>("_encode_update", METH_O),
+      method<check_ttl>("_check_ttl", METH_O),
       method<decode_value>("_decode"),
       method<get_many>("_get_many"),
       method<get_collection>("_get_collection", METH_O),

@@ -135,7 +135,8 @@ Ref change_in_batches(PyObject* self, PyObject* arguments) {
   const auto run_step = [&](const auto& step) {
     const Scope scope = handle_of(self).scope();
     if (scope.transaction)
-      fail("InvalidArgumentError", "a change in batches cannot be part of a transaction");
+      fail("InvalidArgumentError",
+           "a change in batches cannot be part of a transaction; call it on db.outside()");
     check(Call::run(scope, [&] { return step(*scope.connection.database); }));
   };
   for (uint64_t reported = 0; !job.info().finished;) {
@@ -195,7 +196,7 @@ Ref patch(PyObject* self, PyObject* arguments) {
   Update update;
   update.operators(to_string(json)).upsert(upsert != 0);
   check(handle_of(self).write_briefly(
-      key, [&](auto& in) { return in.update(key, update, options_for(in, options)); }));
+      [&](auto& in) { return in.update(key, update, options_for(in, options)); }));
   return Ref::none();
 }
 

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <algorithm>
-#include <chrono>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -40,9 +39,5 @@ auto showing_warnings(const Work& work) {
     shown = std::move(warnings);
   }
 }
-// Warns of a duration that is probably a time since 1970.
-void check_duration(std::chrono::duration<double> duration);
-// Returns the value of SURROUNDING.
-Ref surrounding_transactions();
 
 }  // namespace ashlar::python

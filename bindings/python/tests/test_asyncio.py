@@ -116,7 +116,7 @@ async def test_transactions(db):
         await asyncio.gather(*(tx.set("0", number) for number in range(20, -1, -1)))
         async for key, number in tx.items(limit=5):
             await tx.set(str(number + 1), number + 1)
-        assert await db.keys() == []
+        assert await db.outside().keys() == []
     with pytest.raises(ZeroDivisionError):
         await db.transact(lambda tx: 1 / 0)
     tx = await db.transaction()
@@ -125,8 +125,6 @@ async def test_transactions(db):
     with pytest.raises(ashlar.ConflictError):
         await tx.commit()
     assert await db.values().to_list() == [9, 1, 2, 3, 4, 5]
-    with pytest.warns(ashlar.TransactionWarning, match="never used"):
-        await db.transact(lambda tx: db.set("k", 1))
 
 
 @in_loop
@@ -165,6 +163,32 @@ async def test_a_cancelled_call_that_has_not_started_never_runs(target):
         gate.opened.set()
         await first
         assert await tx.keys() == ["a"]
+
+
+@pytest.mark.parametrize("write", [
+    lambda db: db.set("k", object()), lambda db: db.patch("k", {"a": object()}, upsert=True),
+    lambda db: db.update({"k": object()}), lambda db: db.insert("k", object())])
+@in_loop
+async def test_later_calls_come_after_a_cancelled_write(target, write):
+    async with target.call(aio, encode=(gate := Gate())) as db:
+        task = await started(write(db))
+        await asyncio.to_thread(gate.reached.wait)
+        task.cancel()  # and the task has not even noticed yet
+        asyncio.get_running_loop().call_later(0.05, gate.opened.set)
+        await db.delete("k")
+        assert gate.opened.is_set() and await db.keys() == []
+
+
+@in_loop
+async def test_only_changes_of_indexes_wait_for_a_cancelled_one(target):
+    async with target.call(aio, encode=(gate := Gate())) as db:
+        task = await started(db.create_index("i", "k", "a", where={"b": object()}))
+        await asyncio.to_thread(gate.reached.wait)
+        await cancel(task)
+        await db.set("k", {})
+        asyncio.get_running_loop().call_later(0.05, gate.opened.set)
+        await db.drop_index("i")
+        assert await db.indexes() == []
 
 
 @pytest.mark.modes("guest")

@@ -1,4 +1,4 @@
-"""Exact decimals, and the warnings about hooked values that do not compare as in Python."""
+"""Exact decimals, and the refusal of hooked values that do not compare as in Python."""
 import asyncio
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
@@ -29,14 +29,14 @@ def test_decimals_keep_their_digits_and_compare_as_numbers(target):
     assert asyncio.run(ashlar.aio.Database(db).get_path("-0.10", "price")) == Decimal("0.2")
     assert not db.compare_and_set(PRICES[-1], {"price": Decimal(PRICES[-1] + "1")}, 0)
     assert db.compare_and_set("9.50", {"price": Decimal("9.5")}, 0)
-    with pytest.warns(ashlar.ComparisonWarning, match="double"):
+    with pytest.raises(ashlar.InvalidArgumentError, match="more digits"):
         db.count_where({"price": Decimal(PRICES[-1])})
     for text in "NaN", "sNaN", "-Infinity":
         with pytest.raises(ValueError, match="field 'price'"):
             db["bad"] = {"price": Decimal(text)}
 
 
-def test_a_decimal_in_text_warns_where_it_is_compared(target):
+def test_a_decimal_in_text_is_refused_where_it_is_compared(target):
     db = target.open(encode=ashlar.encode_common)
     price = Decimal("20")
     db.patch("a", {"$set": {"price": price}}, upsert=True)
@@ -44,17 +44,18 @@ def test_a_decimal_in_text_warns_where_it_is_compared(target):
     for compare in (lambda: db.find({"price": {"$gt": price}}),
                     lambda: db.patch("a", {"$max": {"price": price}}),
                     lambda: db.delete_where("", {"$or": [{"price": {"$in": [price]}}]})):
-        with pytest.warns(ashlar.ComparisonWarning, match="price.*exact_decimals") as caught:
+        with pytest.raises(ashlar.InvalidArgumentError, match="price.*exact_decimals"):
             compare()
-        assert caught[0].filename == __file__
+    db["limits"] = {"$max": price}  # not an operator
+    assert dict(db.find({"price": str(price)})) == {"a": {"price": "20"}}
 
 
-def test_other_types_warn_if_their_text_has_another_order(target):
+def test_other_types_are_refused_if_their_text_has_another_order(target):
     db = target.open(encode=lambda value: getattr(value, "isoformat", value.__str__)())
     now = datetime.now(timezone.utc)
     for value in now, date.today(), UUID(int=1):
         db.count_where({"x": {"$lt": value}, "y": Fraction(1, 3)})
     for value in (Fraction(1, 3), timedelta(9), ip_address("127.0.0.1"),
-                  now.astimezone(timezone(timedelta(hours=2)))):
-        with pytest.warns(ashlar.ComparisonWarning):
+                  now.astimezone(timezone(timedelta(hours=2))).timetz()):
+        with pytest.raises(ashlar.InvalidArgumentError):
             db.count_where({"x": {"$lt": value}})

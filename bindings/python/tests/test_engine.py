@@ -66,7 +66,7 @@ def test_a_transaction_conflicts_with_an_insert_into_what_it_has_read(tmp_path, 
     with ashlar.open(tmp_path) as db:
         with pytest.raises(ashlar.ConflictError), db.transaction() as tx:
             assert not read(tx)
-            db.transact(lambda other: other.set("seat:1", "taken"))
+            db.outside().transact(lambda other: other.set("seat:1", "taken"))
             tx.set("free", True)
         assert db.keys() == ["seat:1"]
 

@@ -72,8 +72,8 @@ def test_a_guest_does_not_move_to_a_folder_that_has_replaced_its_own(tmp_path):
     (tmp_path / "db").rename(tmp_path / "old")
     with guest, connect(tmp_path / "db"), pytest.raises(ashlar.StorageError, match="replaced"):
         guest["k"] = 1
-    with pytest.warns(ashlar.ConnectWarning, match="replaced"):
-        assert pickle.loads(pickle.dumps(guest)).closed
+    with pytest.raises(ashlar.ClosedError, match="unpickled.*replaced"):
+        pickle.loads(pickle.dumps(guest)).get("k")
 
 
 @pytest.mark.parametrize("names", [["LOCK"], [".socket"], ["LOCK", ".socket"]])
@@ -255,7 +255,7 @@ def test_a_password_is_pickled_only_on_request(start_server):
     with connect(server.dir, password="sesame") as local:
         assert b"sesame" not in pickle.dumps(local)
     server.kill()
-    with pytest.warns(ashlar.ConnectWarning, match="refused"), pytest.raises(ashlar.ClosedError):
+    with pytest.raises(ashlar.ClosedError, match="refused"):
         pickle.loads(pickle.dumps(db)).get("n")
 
 

@@ -3,6 +3,7 @@ import dataclasses
 import enum
 import gc
 import re
+import typing
 from datetime import date, datetime, timezone
 from decimal import Decimal
 from uuid import UUID
@@ -53,6 +54,27 @@ def test_numpy_scalars_are_numbers(db):
     assert 900 < db.ttl("n") < 1001
 
 
+def test_a_subclass_without_dataclass_loses_no_attribute(target):
+    class Annotated(Order):
+        note: str = "gift"
+
+    class Constructed(Order):
+        def __init__(self):
+            super().__init__(1, 2)
+            self.note = "gift"
+
+    class Harmless(Order):
+        limit: typing.ClassVar[int] = 3
+
+    for encode in None, ashlar.encode_common:
+        with target.open(encode=encode) as db:
+            for order in Annotated(1, 2), Constructed():
+                with pytest.raises(TypeError, match="note is not a field"):
+                    db["k"] = [Order(order, 0)]
+            db["k"] = Harmless(1, 2)
+            assert db["k"] == {"placed": 1, "total": 2}
+
+
 def test_common_types(target):
     db = target.open(encode=ashlar.encode_common)
     db["k"] = Order(NOON, [Decimal("1.10"), UUID(int=0), date(2024, 1, 2), numpy.arange(2),
@@ -64,7 +86,6 @@ def test_common_types(target):
         db["k"] = [Order(NOON, 1j)]
 
 
-@pytest.mark.filterwarnings("ignore::ashlar.ComparisonWarning")
 def test_every_call_uses_the_hooks(target):
     db = target.open(encode=encode, decode=decode)
     price = Decimal("9.90")
@@ -77,7 +98,7 @@ def test_every_call_uses_the_hooks(target):
     with db.snapshot() as snapshot:
         for store in db, snapshot:
             assert store.get_many(list("abcd")) == list(store.values()) == [store["a"]] * 4
-            assert dict(store.find(item)) == dict.fromkeys("abcd", item)
+            assert dict(store.find({"price": encode(price)})) == dict.fromkeys("abcd", item)
             assert list(store.distinct("", "price")) == [store.get_path("a", "price")] == [price]
     assert db.compare_and_set("a", item, price) and db.pop("a") == price
 

@@ -1,4 +1,4 @@
-"""Who owns begin_transaction(), and the warnings about writes that go astray."""
+"""Who owns begin_transaction(), and what happens to writes that are never committed."""
 import asyncio
 import contextlib
 import os
@@ -11,10 +11,11 @@ from support import in_threads, open_in_mode, run_python
 from targets import has_no_transaction
 
 pytestmark = pytest.mark.filterwarnings("error")
+LOST = "ashlar: warning: a transaction was never committed; its writes are discarded\n"
 
 
 @contextlib.contextmanager
-def one_warning(words, category=ashlar.TransactionWarning):
+def one_warning(words, category):
     with pytest.warns(category, match=words) as caught:
         yield caught
     assert len(caught) == 1
@@ -25,34 +26,6 @@ async def in_task(function, *arguments):
         return function(*arguments)
 
     return await asyncio.create_task(call())
-
-
-def test_every_write_past_an_unused_transaction_warns(db):
-    for write in (
-            lambda: db.set("k", {}), lambda: db.raw.set("r", b"1"), lambda: db.increment("n"),
-            lambda: db.patch("k", {"a": 1}), lambda: db.expire("k", 99), lambda: db.persist("k"),
-            lambda: db.update_where("k", {}, {"a": 2}), lambda: db.delete_where("k", {}),
-            lambda: db.pop("n"), lambda: db.delete("r"), lambda: db.update({"last": 1})):
-        with one_warning("never used") as caught, db.transaction():
-            write()
-        assert caught[0].filename == __file__
-    with one_warning("never used"):
-        db.transact(lambda tx: db.increment("last"))
-    with one_warning("never used"), pytest.raises(KeyError), db.transaction():
-        db.increment("last")
-        raise KeyError
-    assert dict(db) == {"last": 3}
-
-
-def test_deliberate_calls_beside_a_transaction_do_not_warn(db, tmp_path):
-    with db.transaction() as tx:
-        db["audit"] = 1
-        tx.raw.get("k")
-    with db.transaction(), ashlar.open(tmp_path / "other", memory_budget=16 << 20) as other:
-        other["k"] = db["audit"]
-        in_threads(lambda: db.increment("audit"))
-    with db.snapshot(), db.transaction(read_only=True):
-        assert db.increment("audit") == 3
 
 
 def test_a_begin_transaction_block_covers_calls_on_the_database(db):
@@ -100,17 +73,18 @@ def test_a_transaction_belongs_to_its_task(db):
 
 
 @pytest.mark.parametrize("elsewhere", [in_task, asyncio.to_thread])
-def test_a_child_joins_only_through_the_transaction_object(db, elsewhere):
+def test_a_child_joins_until_the_transaction_ends(db, elsewhere):
     async def main():
         tx = db.begin_transaction()
-        await elsewhere(tx.set, "joined", 1)
-        with one_warning("not part of the transaction begun at .*test_lost_writes"):
-            await elsewhere(db.set, "outside", 1)
-        assert db.keys() == ["joined"]
+        await elsewhere(tx.set, "a", 1)
+        await elsewhere(db.set, "b", 1)
+        await elsewhere(db.outside().set, "outside", 1)
+        assert db.keys() == ["a", "b"]
         db.rollback()
+        await elsewhere(db.set, "later", 1)
 
     asyncio.run(main())
-    assert db.keys() == ["outside"]
+    assert db.keys() == ["later", "outside"]
 
 
 def test_a_threads_transaction_covers_an_event_loop_inside_it(db):
@@ -122,49 +96,39 @@ def test_a_threads_transaction_covers_an_event_loop_inside_it(db):
 
 
 @pytest.mark.parametrize("run", [in_threads, lambda body: asyncio.run(in_task(body))])
-def test_the_end_of_the_owner_rolls_back_and_warns(db, run):
+def test_the_end_of_the_owner_rolls_back_and_logs_lost_writes(db, run, capfd):
     kept = []
-    with one_warning("never committed"):
-        run(lambda: (kept.append(db.begin_transaction()), db.set("lost", 1)))
-    with one_warning("ended unused"):
-        run(db.begin_transaction)
-    assert has_no_transaction(db) and db.keys() == []
+    run(lambda: (kept.append(db.begin_transaction()), db.set("lost", 1)))
+    run(db.begin_transaction)
+    assert has_no_transaction(db) and db.keys() == [] and capfd.readouterr().err == LOST
 
 
-def test_a_write_that_joins_an_old_transaction_warns(db, monkeypatch):
-    monkeypatch.setattr("ashlar._transactions.OLD_TRANSACTION_SECONDS", 0)
+def test_closing_refuses_to_discard_the_callers_writes(db, capfd):
+    handle = db.transaction()
     db.begin_transaction()
-    with one_warning("begun at .*test_lost_writes.* has been open"):
-        db["a"] = db["b"] = 1
-    db.commit()
-    with db.begin_transaction():
-        db["c"] = 1
-    db.begin_transaction(timeout=3600)
-    db["d"] = 1
-    db.commit()
-    assert db.keys() == list("abcd")
-
-
-@pytest.mark.parametrize("begin", ["transaction", "begin_transaction"])
-def test_closing_warns_only_if_it_discards_writes(db, begin):
-    tx = getattr(db, begin)()
-    tx["lost"] = 1
-    with one_warning("closed with a transaction open"):
+    db["kept"] = handle["lost"] = 1
+    with pytest.raises(ashlar.InvalidArgumentError, match=r"commit\(\) or rollback"):
         db.close()
-    with open_in_mode(db.path) as reopened:
-        tx = getattr(reopened, begin)()
-        assert tx.keys() == []
+    db.commit()
+    db.close()
+    with pytest.raises(ashlar.ClosedError):
+        handle.commit()
+    with pytest.raises(KeyError), open_in_mode(db.path) as reopened:
+        reopened.begin_transaction()
+        assert reopened.pop("kept") == 1 and reopened["lost"]
+    with open_in_mode(db.path) as again:
+        assert again.keys() == ["kept"]
+    del handle
+    assert capfd.readouterr().err == ""
 
 
-def test_dropping_a_transaction_or_its_database_warns(tmp_path):
+def test_dropping_a_transaction_or_its_database_logs_lost_writes(tmp_path, capfd):
     db = ashlar.open(tmp_path)
-    with one_warning("dropped without commit"):
-        db.transaction().set("lost", 1)
+    db.transaction().set("lost", 1)
     db.begin_transaction()
     db["lost"] = 1
-    with one_warning("never committed"):
-        del db
-    assert ashlar.open(tmp_path).keys() == []
+    del db
+    assert ashlar.open(tmp_path).keys() == [] and capfd.readouterr().err == 2 * LOST
 
 
 def test_a_forked_child_and_a_commit_at_exit_do_not_warn(tmp_path):

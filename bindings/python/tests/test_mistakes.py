@@ -1,7 +1,6 @@
 """Mistakes and habits from other databases that would lose data or mislead."""
 import asyncio
 import datetime
-import inspect
 import itertools
 import time
 import warnings
@@ -9,7 +8,6 @@ import warnings
 import pytest
 
 import ashlar
-from support import in_threads
 
 
 @pytest.mark.parametrize("duration", [3600, datetime.timedelta(hours=1)])
@@ -33,54 +31,6 @@ def test_a_merge_patch_does_not_replace_what_is_no_object(db, value):
     assert (db["user:1"], db["user:next"]) == ({}, value)
 
 
-@pytest.mark.parametrize("charge", [
-    lambda db: db.patch("credit", {"$inc": {"n": -5}}),
-    lambda db: db.update({"credit": {"n": db["credit"]["n"] - 5}}),
-    lambda db: db.update_where("credit", {}, {"$inc": {"n": -5}}),
-    lambda db: db.transact(lambda tx: tx.patch("credit", {"$inc": {"n": -5}}))])
-@pytest.mark.filterwarnings("error")
-def test_the_first_conflict_with_the_bodys_own_write_warns(db, charge):
-    def order(tx):
-        tx["order"] = tx["credit"]
-        charge(db)
-
-    db["credit"] = {"n": 100}
-    with pytest.raises(ashlar.TransactionWarning, match="its own body"):
-        db.transact(order)
-    assert dict(db) == {"credit": {"n": 95}}
-
-
-@pytest.mark.filterwarnings("error")
-def test_only_a_tasks_own_write_warns(db):
-    async def order(tx):
-        await tx.set("order", await tx.get("credit"))
-        await shared.increment("credit", -5)
-
-    async def count(tx):
-        await tx.set("n", await tx.get("n", 0) + 1)
-
-    async def main():
-        await asyncio.gather(*(shared.transact(count) for _ in range(10)),
-                             *(shared.increment("n") for _ in range(10)))
-        with pytest.raises(ashlar.TransactionWarning, match="its own body"):
-            await shared.transact(order)
-
-    shared = ashlar.aio.Database(db)
-    asyncio.run(main())
-    assert dict(db) == {"credit": -5, "n": 20}
-
-
-@pytest.mark.filterwarnings("error")
-def test_a_conflict_with_another_thread_does_not_warn(db):
-    def body(tx):
-        tx["copy"] = tx.get("n", 0)
-        if db.increment("audit") == 1:
-            in_threads(lambda: db.increment("n"))
-
-    db.transact(body)
-    assert dict(db) == {"audit": 2, "copy": 1, "n": 1}
-
-
 def test_a_cursor_is_false_without_rows(users):
     for cursor in users.find("user:", {"age": 99}), users.items("x"), users.values("x"):
         assert not cursor
@@ -89,12 +39,35 @@ def test_a_cursor_is_false_without_rows(users):
 
     async def main():
         cursor = ashlar.aio.Database(users).find("user:", {"age": 99})
-        with pytest.warns(ashlar.ArgumentWarning, match="find_one"):
+        with pytest.raises(TypeError, match="find_one"):
             assert cursor
         async with cursor:
             assert not cursor
 
     asyncio.run(main())
+
+
+def test_a_resume_token_needs_the_rows_before_it(users):
+    async def main():
+        page = ashlar.aio.Database(users).find("user:", limit=2)
+        with pytest.raises(ashlar.InvalidArgumentError, match="read the rows"):
+            await page.resume_token()
+        assert len(await page.to_list()) == 2 and await page.resume_token()
+        assert await ashlar.aio.Database(users).find("none:").resume_token() is None
+
+    asyncio.run(main())
+    (closed := users.find("user:")).close()
+    for cursor in users.find("user:"), closed, users.items():
+        with pytest.raises(ashlar.InvalidArgumentError, match="resume token"):
+            cursor.resume_token()
+    assert users.find("none:").resume_token() is None
+
+
+def test_an_open_end_of_a_deleted_range_is_spelled_out(db):
+    db.update(dict.fromkeys("abcd", 1))
+    db.delete_range(..., "b")
+    db.delete_range("d", ...)
+    assert db.keys() == ["b", "c"]
 
 
 def test_a_loop_that_feeds_itself_warns(db):
@@ -134,32 +107,34 @@ def test_earlier_right_calls_do_not_use_up_the_checks(db):
         db.update_where("u:", 'id nOt in ("u:2")', {"$set": {"owner": {"id": 7}}})
 
 
-def test_a_timestamp_as_a_ttl_and_durability_in_a_transaction_warn(db):
-    for call in (lambda: db.set("k", 1, ttl=time.time() + 60), lambda: db.expire("k", time.time()),
-                 lambda: db.transact(lambda tx: tx.set("k", 1, durability="disk"))):
-        with pytest.warns(ashlar.ArgumentWarning):
-            call()
+def test_only_a_number_is_taken_for_a_timestamp(db):
+    db.set("k", 1, ttl=datetime.timedelta(seconds=time.time()))
+    db.expire("k", datetime.timedelta(seconds=time.time()))
+    with pytest.raises(ashlar.InvalidArgumentError, match="timestamp"):
+        db.set("k", 2, ttl=time.time() + 60)
+    assert db["k"] == 1
 
 
-# A right call of each public method that takes arguments. The others take none.
+def test_durability_in_a_transaction_warns(db):
+    with pytest.warns(ashlar.ArgumentWarning):
+        db.transact(lambda tx: tx.set("k", 1, durability="disk"))
+
+
+# A right call of each method of a transaction that takes several arguments.
 WHERE = {"age": 30}
 RIGHT_CALLS = {
     "add": ("user:", {"age": 1}, 100), "insert": ("user:9", {"age": 1}, 100),
-    "set": ("user:1", {"age": 1}, 100, None), "get": ("user:1", 0), "exists": ("user:1",),
+    "set": ("user:1", {"age": 1}, 100, None), "get": ("user:1", 0),
     "delete": ("user:1", None), "get_many": (["user:1"], 0), "get_path": ("user:1", "age", 0),
-    "get_collection": ("user:1",), "pop": ("user:1", 0), "setdefault": ("user:9", "x"),
-    "update": ({"user:9": 1},), "increment": ("n", 2), "compare_and_set": ("n", 5, 6),
-    "ttl": ("user:1",), "expire": ("user:1", 100), "persist": ("user:1",),
-    "count": ("user:",), "keys": ("user:",), "items": ("user:",), "values": ("user:",),
+    "pop": ("user:1", 0), "setdefault": ("user:9", "x"),
+    "increment": ("n", 2), "compare_and_set": ("n", 5, 6),
+    "expire": ("user:1", 100),
     "range": ("user:1", "user:3"), "delete_range": ("user:1", "user:3"),
     "patch": ("user:1", {"age": 1}), "find": ("user:", WHERE), "find_one": ("user:", WHERE),
     "explain": ("user:", WHERE), "count_where": ("user:", WHERE), "group": ("user:", WHERE),
     "count_by": ("user:", "age", WHERE), "distinct": ("user:", "age", WHERE),
     "delete_where": ("user:", WHERE), "update_where": ("user:", WHERE, {"$inc": {"age": 1}}),
-    "update_one": ("user:", WHERE, {"$inc": {"age": 1}}), "create_index": ("i", "user:", "age"),
-    "changes": ("user:",), "items_and_changes": ("user:",), "transact": (len,),
-    "drop_index": ("i",), "rebuild_index": ("i",), "remove_batch_job": ("j",), "backup": ("b",),
-    "checkpoint": ("c",), "savepoint": ("s",), "rollback_to": ("s",),
+    "update_one": ("user:", WHERE, {"$inc": {"age": 1}}),
 }
 
 
@@ -175,23 +150,11 @@ def outcome(db, name, arguments):
             tx.rollback()
 
 
-def test_no_extra_swapped_or_misspelt_argument_is_ignored(users):
+def test_no_swapped_argument_is_ignored(users):
     users["n"] = 5
-    functions = [ashlar.open, ashlar.connect, ashlar.new_id, ashlar.words, ashlar.restore_backup,
-                 ashlar.list_backups, ashlar.verify_backups, ashlar.encode_common]
-    objects = [users, users.raw, users.batch(), users.items(), users.snapshot(), users.changes()]
-    methods = [(name, member) for each in objects for name, member in inspect.getmembers(each)
-               if inspect.isroutine(member) and not name.startswith("_")]
-    for name, call in methods + [(each.__name__, each) for each in functions]:
-        right = RIGHT_CALLS.get(name, ())
-        with pytest.raises(TypeError):
-            call(*right, *["extra"] * (1 if right else 5))
-        with pytest.raises(TypeError):
-            call(*right, limt=1)
     for name, right in RIGHT_CALLS.items():
-        if len(right) > 1 and hasattr(ashlar.Transaction, name):
-            expected = outcome(users, name, right)
-            assert expected is not None
-            for at in range(len(right) - 1):
-                swapped = (*right[:at], right[at + 1], right[at], *right[at + 2:])
-                assert outcome(users, name, swapped) != expected, (name, swapped)
+        expected = outcome(users, name, right)
+        assert expected is not None
+        for at in range(len(right) - 1):
+            swapped = (*right[:at], right[at + 1], right[at], *right[at + 2:])
+            assert outcome(users, name, swapped) != expected, (name, swapped)

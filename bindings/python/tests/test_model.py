@@ -35,6 +35,7 @@ class Model(RuleBasedStateMachine):
         self.views = []  # pairs of a reader and what it must return
 
     def teardown(self):
+        self.db.rollback()
         self.target.close()
         shutil.rmtree(self.folder)
 
@@ -126,6 +127,7 @@ class Model(RuleBasedStateMachine):
 
     @rule()
     def reopen(self):
+        self.db.rollback()
         self.db.close()
         if self.committed is not None:
             self.model = self.committed

@@ -1,4 +1,4 @@
-"""Dataclasses and pydantic's models come back as they were, or are refused or warned of."""
+"""Dataclasses and pydantic's models come back as they were, or are refused."""
 import dataclasses
 import enum
 import pathlib
@@ -63,12 +63,12 @@ def test_a_model_comes_back(db):
 @pytest.mark.parametrize("field, reason", [
     ((pydantic.SecretStr, ...), "secret"), ((pydantic.SecretBytes, ...), "secret"),
     ((str, Field("", exclude=True)), "left out")])
-def test_a_field_that_would_be_lost_is_refused_or_warned_of(db, field, reason):
+def test_a_field_that_would_be_lost_is_refused(db, field, reason):
     for value in holders(model(password=field)(password="hunter2")):
         with pytest.raises(TypeError, match=f"Model.password is .*{reason}"):
             db["k"] = value
-        with pytest.warns(ashlar.ArgumentWarning, match=f"Model.password is .*{reason}"):
-            assert "hunter2" not in str(ashlar.encode_common(value))
+        with pytest.raises(TypeError, match=f"Model.password is .*{reason}"):
+            ashlar.encode_common(value)
     assert "k" not in db
 
 
@@ -89,10 +89,9 @@ def test_the_hook_keeps_its_form(tmp_path):
     kind = model(due=(datetime, ...), name=(str, Field("", alias="userName")))
     with ashlar.open(tmp_path, encode=ashlar.encode_common) as db:
         db["k"] = kind(due=DUE)
-        with pytest.warns(ashlar.ArgumentWarning, match="Model.name.*alias") as caught:
+        with pytest.raises(TypeError, match="Model.name.*alias"):
             db["k"] = kind(due=DUE, userName="Ann")
-        assert db["k"] == {"due": DUE.isoformat(), "name": "Ann"}
-    assert [each.filename for each in caught] == [__file__]
+        assert db["k"] == {"due": DUE.isoformat(), "name": ""}
 
 
 def test_a_model_may_choose_its_form(db):
@@ -148,7 +147,25 @@ def test_the_aliases_and_computed_fields_of_pydantic_2(db):
 
 @needs_version_2
 def test_the_fields_of_a_subclass_are_not_dropped(db):
+    @dataclasses.dataclass
+    class Plain:
+        a: int = 0
+
     parent = model(a=(int, 0))
     child = pydantic.create_model("Child", __base__=parent, b=(int, 0))
-    with pytest.raises(TypeError, match="Child.b is left out"):
-        db["k"] = model(member=(parent, ...))(member=child(b=1))
+    loose = type("Child", (parent,), {"model_config": {"extra": "allow"}})
+    plain_child = dataclasses.make_dataclass("Child", [("b", int, 0)], bases=(Plain,))
+    for declared, member in [(parent, child(b=1)), (parent, child()), (parent, loose(b=1)),
+                             (Plain, plain_child(b=1))]:
+        for kind, given in [(declared, member), (declared | None, member),
+                            (list[declared], [member]), (dict[str, declared], {"k": member})]:
+            value = model(member=(kind, ...))(member=given)
+            for store in ashlar.encode_common, lambda each: db.set("k", each):
+                try:
+                    stored = store(value) or db["k"]
+                except TypeError as error:
+                    assert "Child.b is left out" in str(error)
+                else:
+                    assert "'b': " in str(stored)
+    db["k"] = model(member=(pydantic.SerializeAsAny[parent], ...))(member=child(b=1))
+    assert db["k"] == {"member": {"a": 0, "b": 1}}

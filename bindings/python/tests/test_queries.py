@@ -64,7 +64,7 @@ def test_a_wrong_query_raises_at_the_call(users):
 
 def test_pagination(users):
     first = users.find("user:", sort="age", limit=1)
-    assert first.resume_token() is None and keys_of(first) == ["user:2"]
+    assert keys_of(first) == ["user:2"]
     with users.find("user:", sort="age", after=first.resume_token()) as second:
         assert next(second)[0] == "user:1"
     assert keys_of(users.find("user:", sort="age", after=second.resume_token())) == ["user:3"]

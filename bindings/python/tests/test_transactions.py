@@ -12,7 +12,7 @@ def test_a_with_block_commits_or_rolls_back(db):
     with db.transaction() as tx:
         tx["a"] = 1
         tx.raw["b"] = b"2"
-        assert dict(tx) == {"a": 1, "b": 2} and dict(db) == {}
+        assert dict(tx) == {"a": 1, "b": 2} and dict(db.outside()) == {}
     with pytest.raises(ZeroDivisionError), db.transaction() as tx:
         tx.clear()
         raise ZeroDivisionError
@@ -44,7 +44,7 @@ def test_transact_retries_conflicts_only(db):
     def body(tx):
         attempts.append(tx.get("n", 0))
         if len(attempts) < 4:
-            db.increment("n")
+            db.outside().increment("n")
         tx["n"] = attempts[-1] * 10
         return "done"
 
@@ -62,7 +62,7 @@ def test_begin_transaction_belongs_to_its_thread(db):
     db["a"] = 1
     db.raw["b"] = b"2"
     assert in_threads(lambda: (db.keys(), db.in_transaction)) == [([], False)]
-    for nested in db.begin_transaction, lambda: db.transact(len), lambda: db.drop_index("i"):
+    for nested in db.begin_transaction, lambda: db.drop_index("i"):
         with pytest.raises(ashlar.InvalidArgumentError, match="already"):
             nested()
     db.commit()
@@ -112,7 +112,7 @@ def test_a_scan_in_a_transaction_does_not_read_ahead(db):
         assert [next(scan) for _ in range(4)] == list("abcd")
         tx["d2"] = 1
         assert next(scan) == "d2"
-        db["g"] = "unread, so no conflict"
+        db.outside()["g"] = "unread, so no conflict"
 
 
 def test_timeout_and_read_only(db):
