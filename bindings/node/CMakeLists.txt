@@ -74,7 +74,7 @@ foreach(mode IN LISTS modes)
   if(mode STREQUAL "gateway")  # where those files' thousands of transactions take long
     set(sample ${folder}/queries.test.js)
   endif()
-  list(APPEND sample ${folder}/round_trips.test.js)
+  list(APPEND sample ${folder}/round_trips.test.js ${folder}/joining.test.js)
   add_test(NAME node-${mode} COMMAND ${run} ${sample})
   add_test(NAME node-${mode}-long COMMAND ${run} ${tests})
   set_tests_properties(node-${mode} node-${mode}-long PROPERTIES TIMEOUT 900

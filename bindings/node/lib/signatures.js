@@ -49,6 +49,7 @@ const TYPES = new Map(/** @type {any} */ ([
   ...ENTRY.map((name) => [name, ENCODING]),
   ["limit", [(value) => value === Infinity || (Number.isInteger(value) && value >= -1),
     "an integer of at least 0"]],
+  ...RANGE.slice(1, 5).map((name) => [name, [(value) => !Number.isNaN(value), "a key, not NaN"]]),
   ["signal", [(value) => typeof value.addEventListener === "function", "an AbortSignal"]],
   ["snapshot", [(value) => value instanceof AbstractSnapshot, "a snapshot()"]],
   ["sublevel", [(value) => value instanceof AbstractLevel, "a sublevel()"]],

@@ -92,6 +92,7 @@ class Transaction extends Store {
     } catch (error) {
       // The other branches of a Promise.all() must not go on outside the transaction.
       await scope.drain();
+      scope.isInBody = false;
       if (error?.code !== "ASHLAR_CONFLICT") await this.#checkQueuedWrites();
       throw error;
     } finally {

@@ -220,7 +220,7 @@ inDatabase("a deletion or update without its filter or bound is refused", async 
       for (const level of [db, sublevel]) await assert.rejects(level.clear(range), INVALID);
     }
   }
-  await assert.rejects(db.clear({ gte: "a", lt: undefined }), INVALID);
+  for (const lt of [undefined, NaN]) await assert.rejects(db.clear({ gte: "a", lt }), INVALID);
   for (const missing of [undefined, null, "", " "]) {
     for (const options of [undefined, { inBatches: true }]) {
       await assert.rejects(db.deleteWhere("u:", missing, options), /filter is missing/);

@@ -161,7 +161,7 @@ inDatabase("a callback that outlives the body is outside, and follows the commit
     await db.put("n", await db.get("n") ?? 1);
     late.push(nextTurn().then(() => db.increment("n")));
   });
-  await undone(db, () => late.push(sleep(200).then(() => db.put("late", 1))));
+  await undone(db, () => late.push(nextTurn().then(() => db.put("late", 1))));
   await db.transaction(async (tx) => {
     await tx.rollback();
     await db.put("log", 1);
