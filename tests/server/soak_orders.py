@@ -31,7 +31,8 @@ def load_orders(ports):
 class OrderTerminals(contextlib.AbstractContextManager):
     """Each terminal runs a transaction and pauses. The consistency conditions hold at the end."""
 
-    def __init__(self, ports, pause_seconds):
+    def __init__(self, ports, pause_seconds, more_errors=()):
+        self.errors = ashlar.ConflictError, ashlar.AbortedError, ashlar.UncertainError, *more_errors
         self.ports = ports
         self.pause_seconds = pause_seconds
         self.is_over = threading.Event()
@@ -49,7 +50,7 @@ class OrderTerminals(contextlib.AbstractContextManager):
                 try:
                     self.ledger.acknowledge(request, store.run(request))
                     self.answered.append(request)
-                except (ashlar.ConflictError, ashlar.AbortedError, ashlar.UncertainError) as error:
+                except self.errors as error:
                     if isinstance(error, ashlar.UncertainError):
                         self.ledger.doubt(request)
                     self.failures.append(error)

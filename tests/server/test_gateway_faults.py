@@ -1,4 +1,5 @@
 """The gateway while nodes die, shards split and move, and backups are taken."""
+import contextlib
 import itertools
 import json
 import os
@@ -254,3 +255,27 @@ def test_a_command_that_a_shutdown_cancels_can_be_tried_again(make_cluster, thro
     client.close()
     assert node.stop() == 0
     assert node.start().gateway()("EXISTS", *keys) == 0
+
+
+def test_requests_that_a_stop_cancels_are_not_reported_as_busy(make_cluster):
+    """Clients go to another gateway only if the error names the stop."""
+    cluster = make_cluster(shards=8, gateway=True).start()
+    keys = keys_on_shards(cluster)
+    writes = [["MSET", *(word for key in keys for word in (key, 1))]]
+    reads = [["ASH.BEGIN", "READONLY"], ["GET", keys[0]], ["ASH.ROLLBACK"]]
+
+    def repeat(client, commands):
+        errors = set()
+        with contextlib.suppress(OSError):
+            while True:
+                errors.update(each for each in client.pipeline(commands) if isinstance(each, Error))
+        return errors
+
+    for node in cluster.nodes:
+        with ThreadPoolExecutor(8) as pool:
+            runs = [pool.submit(repeat, node.gateway(), each) for each in [reads, writes] * 4]
+            time.sleep(0.2)
+            assert node.stop() == 0
+        assert not [error for run in runs for error in run.result() if "held the keys" in error]
+        node.start()
+        cluster.settle()

@@ -182,6 +182,7 @@ def test_gateways_upgrade_node_by_node(tmp_path, old, new):
 
 def test_order_entry_continues_while_its_gateways_upgrade(tmp_path, monkeypatch, old, new):
     monkeypatch.syspath_prepend(pathlib.Path(new).resolve().parents[1] / "bindings/python")
+    from ashlar import BusyError
     from soak_orders import OrderTerminals, load_orders
     cluster = FaultyCluster(tmp_path, shards=8, gateway=True)
     first, second, third = cluster.nodes
@@ -190,7 +191,8 @@ def test_order_entry_continues_while_its_gateways_upgrade(tmp_path, monkeypatch,
     with contextlib.ExitStack() as stack:
         stack.enter_context(cluster)
         load_orders(ports)
-        terminals = stack.enter_context(OrderTerminals(ports, 0))
+        # A gateway of 0.6.0 can report its own stop as busy.
+        terminals = stack.enter_context(OrderTerminals(ports, 0, [BusyError]))
         for step in (first, new), (second, new), (second, old), (third, new), (second, new):
             restart(*step)
             cluster.settle()

@@ -86,7 +86,7 @@ class Gateway::Errand : public std::enable_shared_from_this<Errand> {
   void note_wait(uint64_t timeout_ms, bool needs_timer);
   bool is_still_permitted();
   void finish_wait();
-  void fail(const Status& error);
+  void fail(Status error);
   void finish(std::string reply);
 
   Gateway& gateway_;

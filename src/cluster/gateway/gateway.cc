@@ -344,11 +344,14 @@ void Gateway::Errand::finish_wait() {
 }
 
 // A run that has failed for another reason is repeated one command at a time.
-void Gateway::Errand::fail(const Status& error) {
+void Gateway::Errand::fail(Status error) {
   // A request that has spent its time in a queue says nothing about the cluster's health.
   if (redis::kind_of(error) == redis::ErrorKind::kClusterDown &&
       waited_ns_ > kRequestTimeoutNs / 2 && topology()->has_all_leaders())
-    return fail(Patience::failure(Outcome::kBusy));
+    error = Patience::failure(Outcome::kBusy);
+  // A stop ends every wait early. The client must learn that another gateway can serve it.
+  if (client_->is_cancelled && redis::kind_of(error) == redis::ErrorKind::kTryAgain)
+    error = redis::stop_notice();
   is_uncertain_ = redis::is_uncertain(error);
   client_->nested_errors.clear();
   std::string reply;

@@ -126,9 +126,13 @@ Executor::Executor(ServerState* state, PubSub* pubsub)
       gatekeeper_(state, pubsub),
       command_bytes_(most_command_bytes(state->settings)) {}
 
+Status stop_notice() {
+  return try_again("the node is stopping");
+}
+
 Status retry_if_stopped(const Client& client, Status status) {
   if (!client.is_cancelled || kind_of(status) != ErrorKind::kAborted) return status;
-  return try_again("the node is stopping");
+  return stop_notice();
 }
 
 void Executor::collect_keys(const Client& client, std::size_t most,

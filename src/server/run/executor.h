@@ -113,6 +113,8 @@ class Executor {
   Mutex large_command_mutex_;  // held by the one worker that may use all of them
 };
 
+// The TRYAGAIN after which clients go to another node.
+Status stop_notice();
 // For the status of a command that has had no effect: TRYAGAIN if the shutdown of a cluster's node
 // has cancelled it, since another node can run it.
 Status retry_if_stopped(const Client& client, Status status);
