@@ -31,8 +31,8 @@ def load_orders(ports):
 class OrderTerminals(contextlib.AbstractContextManager):
     """Each terminal runs a transaction and pauses. The consistency conditions hold at the end."""
 
-    def __init__(self, ports, pause_seconds, more_errors=()):
-        self.errors = ashlar.ConflictError, ashlar.AbortedError, ashlar.UncertainError, *more_errors
+    def __init__(self, ports, pause_seconds):
+        self.errors = ashlar.ConflictError, ashlar.AbortedError, ashlar.UncertainError
         self.ports = ports
         self.pause_seconds = pause_seconds
         self.is_over = threading.Event()

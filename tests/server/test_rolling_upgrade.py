@@ -191,11 +191,16 @@ def test_order_entry_continues_while_its_gateways_upgrade(tmp_path, monkeypatch,
     with contextlib.ExitStack() as stack:
         stack.enter_context(cluster)
         load_orders(ports)
-        # A gateway of 0.6.0 can report its own stop as busy.
-        terminals = stack.enter_context(OrderTerminals(ports, 0, [BusyError]))
-        for step in (first, new), (second, new), (second, old), (third, new), (second, new):
-            restart(*step)
+        terminals = stack.enter_context(OrderTerminals(ports, 0))
+        usual_errors = terminals.errors
+        steps = (first, new), (second, new), (second, old), (third, new), (second, new)
+        for node, program in steps:
+            # A gateway of 0.6.0 can report its own stop as busy.
+            if node.program == old and node.gateway_port in ports:
+                terminals.errors = *usual_errors, BusyError
+            restart(node, program)
             cluster.settle()
+            terminals.errors = usual_errors
             goal = len(terminals.answered) + 100
             wait_until(lambda: len(terminals.answered) > goal
                        or any(run.done() for run in terminals.runs), 120)
