@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <atomic>
 #include <new>
+#include <utility>
 
 #include "ashlar/database.h"
 #include "ashlar/error.h"
@@ -47,6 +48,40 @@ bool is_japanese_sign(UChar32 character) {
   return character >= u'\u3000' && character <= u'\u30ff';
 }
 
+// The kind of compatibility form that a number or symbol is, such as U_DT_FRACTION for ½. It is
+// U_DT_NONE for letters and ordinary digits, whatever their width or font.
+int32_t form_of(UChar32 character) {
+  if ((U_GET_GC_MASK(character) & (U_GC_NO_MASK | U_GC_NL_MASK | U_GC_S_MASK)) == 0)
+    return U_DT_NONE;
+  return u_getIntPropertyValue(character, UCHAR_DECOMPOSITION_TYPE);
+}
+
+// Whether folding would wrongly join two neighbours, as it makes 11⁄2 of 1½ and 102 of 10².
+bool must_stay_apart(UChar32 left, UChar32 right) {
+  const int32_t left_form = form_of(left), right_form = form_of(right);
+  if (left_form == U_DT_NONE && right_form == U_DT_NONE) return false;
+  // The digits of an exponent or index form one number, and so do Roman numerals and circled
+  // letters.
+  if (left_form == right_form) {
+    return u_charType(left) != u_charType(right) ||
+           (left_form != U_DT_SUPER && left_form != U_DT_SUB && !u_isUAlphabetic(left));
+  }
+  // H₂O and 5㎏ are also written H2O and 5kg.
+  if (left_form == U_DT_SUB || right_form == U_DT_SUB) return !u_isalpha(left) && !u_isalpha(right);
+  return !u_isdigit(left) || right_form != U_DT_SQUARE;
+}
+
+icu::UnicodeString with_spaces_around_forms(const icu::UnicodeString& text) {
+  icu::UnicodeString spaced;
+  UChar32 previous = u' ';
+  for (int32_t at = 0; at < text.length(); at = text.moveIndex32(at, 1)) {
+    const UChar32 character = text.char32At(at);
+    if (must_stay_apart(std::exchange(previous, character), character)) spaced.append(u' ');
+    spaced.append(character);
+  }
+  return spaced;
+}
+
 icu::UnicodeString without_case_and_accents(std::string_view text) {
   // These letters have no decomposition.
   constexpr std::u16string_view kStroked = u"øłđħı", kPlain = u"oldhi";
@@ -58,7 +93,8 @@ icu::UnicodeString without_case_and_accents(std::string_view text) {
   // Folding would turn these signs for trade marks into letters of the word before them.
   for (const char32_t sign : std::u32string_view(U"™℠🅪🅫🅬"))
     given.findAndReplace(icu::UnicodeString(static_cast<UChar32>(sign)), u' ');
-  const icu::UnicodeString parts = decomposing->normalize(folding->normalize(given, error), error);
+  const icu::UnicodeString parts =
+      decomposing->normalize(folding->normalize(with_spaces_around_forms(given), error), error);
   icu::UnicodeString plain;
   for (int32_t at = 0; at < parts.length(); ++at) {
     const std::size_t stroked = kStroked.find(parts[at]);

@@ -127,7 +127,7 @@ def test_a_time_from_import_python_or_node_is_found_by_the_others(tmp_path):
 @pytest.mark.parametrize("text, expected", [
     ("Zephyr™", "zephyr"), ("Fast℠Pay™ Duo®", "fast pay duo"), ("ユーザーID", "ユ ー ザ ー id"),
     ("ｻｰﾊﾞｰ2", "サ ー バ ー 2"), ("〆2日", "〆 2 日"), ("OKー", "ok ー"), ("えーー", "え ーー"),
-    ("10² 5㎏ №5 ﬁn Straße", "102 5kg no5 fin strasse")])
+    ("10² 5㎏ №5 ﬁn Straße", "10 2 5kg no 5 fin strasse")])
 def test_a_sign_does_not_join_a_word(text, expected):
     assert ashlar.words(text) == expected.split()
 
