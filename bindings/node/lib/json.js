@@ -8,8 +8,8 @@ const { invalid, tagOf } = require("./arguments");
 /** @typedef {"document" | "filter" | "update"} Use */
 
 const { isRawJSON, rawJSON } = /** @type {any} */ (JSON);
-// The engine accepts far less; this limit ends a circular structure.
-const MAXIMUM_DEPTH = 1000;
+// kMaximumDocumentDepth in ashlar/query.h. It also ends a circular structure.
+const MAXIMUM_DEPTH = 256;
 // Written out, the digits let the search skip most of a text.
 const MANY_DIGITS = new RegExp(String.raw`\d`.repeat(16));
 const LARGE_INTEGER = /(?:^|[-:,[\s])(?:9\d{15}|\d{17,})(?![\d.eE])/;
@@ -24,6 +24,9 @@ const CONVERSIONS = {
 /** @type {(use: Use, name: string | number, what: string, advice?: string) => Error} */
 const refusal = (use, name, what, advice = "convert it first") =>
   invalid(`the ${use} cannot hold ${what}${name === "" ? "" : ` in '${name}'`}; ${advice}`);
+
+/** @param {Use} use */
+const tooDeep = (use) => invalid(`the ${use} is circular, or nested more than ${MAXIMUM_DEPTH} deep`);
 
 /** @param {RegExp} expression */
 function patternOf({ flags, source, sticky }) {
@@ -77,12 +80,14 @@ function prepareInstance(object, name, use, depth) {
   if (tag === "Date" || /^Temporal\.[^D]/.test(tag)) return timeText(object, name, use);
   if (typeof object.toJSON === "function" && tag !== "Temporal.Duration") {
     const form = object.toJSON(String(name));
-    if (use !== "document" && typeof form === "string" && DECIMAL.test(form) &&
-      ORDERING_OPERATORS.includes(String(name))) {
+    // decimal.js, big.js and bignumber.js have toFixed(); an ID whose text is digits does not.
+    const isStoredAmount = use !== "filter" && typeof object.toFixed === "function";
+    const isBound = use !== "document" && ORDERING_OPERATORS.includes(String(name));
+    if ((isStoredAmount || isBound) && typeof form === "string" && DECIMAL.test(form)) {
       throw refusal(use, name, `a ${object.constructor?.name}, whose toJSON() gives text`,
-        'as text, "9.5" is above "20": store and compare numbers, or JSON.rawJSON(digits)');
+        'as text, "9.5" is above "20": write JSON.rawJSON(digits), or a string if it is never ordered');
     }
-    return form === object ? { ...form, toJSON: undefined } : prepare(form, name, use, depth + 1);
+    return form === object ? { ...form, toJSON: undefined } : prepare(form, name, use, depth);
   }
   if (use === "filter" && tag === "RegExp") {
     return name === "$regex" ? patternOf(object) : { $regex: patternOf(object) };
@@ -97,6 +102,7 @@ function prepareInstance(object, name, use, depth) {
 
 /** @type {(object: any, name: string | number, use: Use, depth: number) => unknown} */
 function prepareMembers(object, name, use, depth) {
+  if (depth === MAXIMUM_DEPTH) throw tooDeep(use);
   let result = object;
   for (const key in object) {
     const member = object[key];
@@ -127,9 +133,9 @@ function prepare(value, name, use, depth) {
     const isCode = typeof value === "function" || typeof value === "symbol";
     throw refusal(use, name, isCode ? `a ${typeof value}` : String(value), "use null for no value");
   }
-  if (depth > MAXIMUM_DEPTH) throw invalid(`the ${use} is circular or nested too deeply`);
   if (typeof value.toJSON === "function") return prepareInstance(value, name, use, depth);
   if (Array.isArray(value)) {
+    if (depth === MAXIMUM_DEPTH) throw tooDeep(use);
     let result = value;
     for (let i = 0; i < value.length; i++) {
       const prepared = prepare(value[i], name, use, depth + 1);

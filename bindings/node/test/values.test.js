@@ -131,6 +131,26 @@ inDatabase("ordering by a number that is stored as text is refused", async (db) 
   assert.equal(await db.countWhere("", { price: { $gt: JSON.rawJSON("20.0") }, text: new Decimal() }), 1);
 });
 
+inDatabase("a decimal is not stored as text, which would sort wrongly", async (db) => {
+  class Big {
+    toJSON = () => "9.50";
+    toFixed = () => "9.50";
+  }
+  await assert.rejects(db.put("a", { price: new Big() }), /Big.*'price'.*rawJSON/);
+  await db.put("a", { price: "9.50" });
+  await assert.rejects(db.update("a", { $set: { price: new Big() } }), /rawJSON/);
+  assert.equal(await db.countWhere("", { price: new Big() }), 1);
+});
+
+inDatabase("a document has at most 256 levels", async (db) => {
+  for (const wrap of [(a) => [a], (a) => ({ a }), (a) => ({ toJSON: () => ({ a }) })]) {
+    const deepest = Array.from({ length: 256 }).reduce(wrap, new Date(0));
+    await db.put("k", deepest);
+    await assert.rejects(db.put("k", wrap(deepest)), /nested more than 256 deep/);
+    assert.equal(await db.countWhere("k"), 1);
+  }
+});
+
 test("text encodings refuse what has no text", withDatabase(async (db) => {
   const sublevel = db.sublevel("s");
   for (const data of [{ a: 1 }, Object.create(null), ["a", "b"], new Date(), Instant.fromEpochMilliseconds(0),

@@ -36,8 +36,17 @@ def test_decimals_keep_their_digits_and_compare_as_numbers(target):
             db["bad"] = {"price": Decimal(text)}
 
 
-def test_a_decimal_in_text_is_refused_where_it_is_compared(target):
+def test_encode_common_does_not_store_a_decimal_as_text(target):
     db = target.open(encode=ashlar.encode_common)
+    for store in (lambda value: db.set("a", value),
+                  lambda value: db.patch("a", {"$set": value}, upsert=True)):
+        with pytest.raises(TypeError, match=r"prices\[0\].*exact_decimals"):
+            store({"prices": {Decimal("9.50")}})
+    assert "a" not in db
+
+
+def test_a_decimal_in_text_is_refused_where_it_is_compared(target):
+    db = target.open(encode=str)
     price = Decimal("20")
     db.patch("a", {"$set": {"price": price}}, upsert=True)
     assert db["a"] == {"price": "20"}
