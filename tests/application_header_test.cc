@@ -119,9 +119,20 @@ TEST_F(Documents, RowsStreamThroughViews) {
   EXPECT_ERROR(*db.keys("none").begin(), "no further row");
 }
 
+TEST_F(Documents, ADocumentHasAtMost256Levels) {
+  Json deepest = 1;
+  for (int level = 0; level < kMaximumDocumentDepth; ++level) deepest = Json::array({deepest});
+  db.set("deep", deepest);
+  EXPECT_THROW(db.set("deep", Json::array({deepest})), Error);
+  EXPECT_EQ(db.count_where("deep"), 1U);
+}
+
 TEST_F(Documents, APageContinuesAfterItsToken) {
   add_users(5);
   const auto page = db.find<User>("user:", {}, {.sort = {descending("age")}, .limit = 2});
+  EXPECT_FALSE(page.empty());
+  EXPECT_THROW(page.resume_token(), Error);
+  EXPECT_EQ(db.find("nobody:").resume_token(), "");
   EXPECT_EQ(page.to_vector().size(), 2U);
   const QueryOptions next{.sort = {descending("age")}, .after = page.resume_token()};
   EXPECT_EQ(db.find<User>("user:", {}, next).begin()->value.age, 2);

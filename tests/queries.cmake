@@ -5,6 +5,7 @@ target_link_libraries(ashlar_query_model PRIVATE ashlar_test_flags ashlar_test_s
 ashlar_test(commit_state IN feature_tests)
 ashlar_test(document_limits IN feature_tests)
 ashlar_test(queries IN feature_tests)
+ashlar_test(query_options IN feature_tests)
 ashlar_test(query_costs IN feature_tests)
 ashlar_test(query_effort)
 target_sources(query_effort_test PRIVATE support/replaced_new.cc)

@@ -7,6 +7,7 @@
 
 #include "api/database_internals.h"
 #include "ashlar/c.h"
+#include "ashlar/error.h"
 #include "connect/folder_server.h"
 #include "support/child_process.h"
 #include "support/expect.h"
@@ -238,7 +239,10 @@ TEST_P(SameResults, Queries) {
   add_users();
   QueryOptions by_age{.sort = {descending("age")}, .fields = {"age"}};
   EXPECT_EQ(shown(db->find("u:", "age > 18", by_age)), R"(u:3={"age":45} u:1={"age":30})");
-  by_age.after = db->find("u:", "", by_age).resume_token();
+  const DocumentRange first = db->find("u:", "", by_age);
+  EXPECT_THROW(first.resume_token(), Error);
+  EXPECT_EQ((*first.begin()).key, "u:3");
+  by_age.after = first.resume_token();
   by_age.skip = 1;
   const DocumentRange rest = db->find("u:", "", by_age);
   EXPECT_EQ(shown(rest), R"(u:2={"age":17})");
@@ -246,7 +250,11 @@ TEST_P(SameResults, Queries) {
   EXPECT_EQ(shown(db->distinct("u:", "city")), R"("Oslo" "Rome")");
   EXPECT_EQ(shown(db->group("u:", {{"city"}, {sum("age", "s")}})),
             R"({"city":"Oslo","s":75} {"city":"Rome","s":17})");
-  EXPECT_EQ(shown(db->group("u:", {{}, {count()}}, "", {.limit = 2})), R"({"count":2})");
+  EXPECT_EQ(shown(db->group("u:", {{}, {count()}}, "", {.limit = 2})), R"({"count":3})");
+  EXPECT_EQ(shown(db->group("u:", {{"city"}, {}})), R"({"city":"Oslo"} {"city":"Rome"})");
+  EXPECT_EQ(shown(db->group("u:", {})), "{}");
+  EXPECT_EQ(shown(db->find("u:", "", {.sort = {"-$key"}, .limit = 2, .fields = {}})),
+            "u:3={} u:2={}");
   EXPECT_CODE(db->find("u:", "age >").status(), kInvalidArgument);
   std::string key = "unset";
   const QueryOptions upsert{.upsert = true, .upsert_key = "u:4", .upserted_key = &key};

@@ -66,7 +66,7 @@ expect 'and find shows them' 0 '{"key": "large", "value": {"n":1e400,"list":[-1e
 expect 'cas warns of it too' 0 true db cas nearly '{"name": "Bob",}' '{"name" "Bob"}'
 complains 'no JSON: column 13: '
 expect 'a name twice is no document' 0 '' db set nearly '{"a":1,"a":2}'
-complains 'queries pass it over: '
+complains 'queries cannot read it: '
 db del nearly large >/dev/null
 expect 'a missing key is exit code 1' 1 '' db get user:2
 complains 'not found: user:2'
@@ -191,7 +191,7 @@ expect 'expiry times are exact' 0 "$(cat exact)" "$program" exactly export
 printf '%s\n' '{"key": "half", "value": {"p":19.90,"s":"\ud83d","\udc00":1e2}}' \
   '{"key": "twice", "value": {"p":1,"p":2}}' >odd
 expect 'import takes a lone surrogate' 0 '' "$program" oddly import odd
-complains 'line 2, stored as text, which queries skip'
+complains 'line 2, stored as text, which queries cannot read'
 expect 'and export gives it back' 0 "$(cat odd)" "$program" oddly export
 expect 'CSV shows numbers as stored' 0 $'key,p,s\r\nhalf,19.90,\\ud83d\r' \
   "$program" oddly find where p exists select p, s --format csv

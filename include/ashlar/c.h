@@ -329,7 +329,7 @@ typedef struct ashlar_query_options {
   size_t sort_count;
   uint64_t limit;  // 0: no limit
   uint64_t skip;
-  const char* const* fields;  // return only these fields
+  const char* const* fields;  // return only these fields; NULL: all; otherwise a count of 0: none
   size_t field_count;
   const char* const* without;  // return all but these fields
   size_t without_count;
@@ -370,7 +370,7 @@ ashlar_status ashlar_find(ashlar_db* db, const ashlar_snapshot* snapshot, const 
                           size_t prefix_size, const char* filter,
                           const ashlar_query_options* options, ashlar_cursor** cursor);
 // For a cursor of ashlar_find: the `after` that continues after the last document returned.
-// ASHLAR_NOT_FOUND if it has returned none.
+// ASHLAR_NOT_FOUND if the query found none, and ASHLAR_INVALID_ARGUMENT if none was read yet.
 ashlar_status ashlar_cursor_resume_token(ashlar_cursor* cursor, char** token);
 ashlar_status ashlar_count_where(ashlar_db* db, const ashlar_snapshot* snapshot, const void* prefix,
                                  size_t prefix_size, const char* filter,

@@ -19,7 +19,8 @@
 // A position, written as items.0 or items[0], also selects the object member with that name.
 //
 // Limits. A document has at most 10,000 entries in one index, and an entry's values take at most
-// about 60 KiB; a write that would exceed this fails with kTooLarge.
+// about 60 KiB; a write that would exceed this fails with kTooLarge. So does a write of JSON that
+// is nested more than 256 deep.
 #pragma once
 
 #include <cstddef>
@@ -34,6 +35,8 @@
 #pragma GCC visibility push(default)
 namespace ashlar {
 
+// A path with a leading minus sign is descending, and one with a plus sign ascending. A name that
+// starts with a sign is written $['-age'].
 struct IndexField {
   std::string path;
   bool descending = false;

@@ -67,7 +67,22 @@ concept Struct =
     !std::is_convertible_v<const T&, Json> && std::is_constructible_v<nlohmann::json, const T&>;
 
 template <typename AnyJson>
+bool is_deeper_than(const AnyJson& value, int levels) {  // NOLINT(misc-no-recursion)
+  if (!value.is_structured()) return false;
+  if (levels == 0) return true;
+  for (const AnyJson& part : value) {
+    if (is_deeper_than(part, levels - 1)) return true;
+  }
+  return false;
+}
+
+template <typename AnyJson>
 std::string dump(const AnyJson& document) {
+  if (is_deeper_than(document, kMaximumDocumentDepth)) {
+    argument_internal::refuse("the value is nested more than " +
+                              std::to_string(kMaximumDocumentDepth) +
+                              " deep; flatten it, or store the deep part as a string");
+  }
   const auto is_lost = [](const AnyJson& value, const AnyJson& /*same*/) {
     return value.is_discarded() ||
            (value.is_number_float() && !std::isfinite(value.template get<double>()));

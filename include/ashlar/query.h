@@ -1,8 +1,9 @@
 // Finding documents by what is in them. A document is a value that is a JSON text, nested up to 256
-// deep, in which no object has a name twice; other values are passed over.
+// deep, in which no object has a name twice. A query fails with kTooLarge at deeper JSON, and
+// passes over other values.
 //
 //   auto found = db->find("user:", "age > 30 and city in (\"Paris\", \"Rome\")",
-//                         {.sort = {"age", ashlar::descending("name")}, .limit = 10});
+//                         {.sort = {"age", "-name"}, .limit = 10});
 //   for (const auto& [key, json] : found) …
 //   if (!found.status().ok()) …
 //
@@ -29,6 +30,7 @@
 #include <utility>
 #include <vector>
 
+#include "ashlar/arguments.h"
 #include "ashlar/index.h"
 #include "ashlar/range.h"
 #include "ashlar/result.h"
@@ -37,25 +39,53 @@
 #pragma GCC visibility push(default)
 namespace ashlar {
 
-// A field to sort by: "age", or descending("age").
+// How many arrays and objects a document may have inside one another.
+inline constexpr int kMaximumDocumentDepth = 256;
+
+// A field to sort by: "age", and "-age" or descending("age"). "$key" is the document's key.
 using SortField = IndexField;
 
-// Reads a sort or index field as Python and Node write it: "-age" is descending("age").
+// Moves a leading minus sign into `descending`, as every call does that takes such a field.
 inline SortField signed_field(std::string text) {
   return text.starts_with('-') ? descending(text.substr(1)) : SortField(std::move(text));
 }
+
+// The fields that a query returns. An empty list gives {} for each document.
+class FieldList : public std::vector<std::string> {
+ public:
+  using vector::vector;
+  FieldList() = default;
+  FieldList(std::vector<std::string> names) : vector(std::move(names)) {}  // NOLINT
+
+  // No list: whole documents, until a field is added.
+  static FieldList all() {
+    FieldList list;
+    list.clear();
+    return list;
+  }
+  bool is_all() const { return empty() && !is_given_; }
+  // Makes it all() again.
+  void clear() {
+    vector::clear();
+    is_given_ = false;
+  }
+
+ private:
+  bool is_given_ = true;
+};
 
 struct QueryOptions {
   // By the first field, then the next one. Order of values: null (and missing), false, true,
   // numbers, strings, arrays, objects. Of several values of a field, or the elements of an array
   // that has any, the smallest counts; descending, the largest. Documents that are equal in all of
   // them come by ascending key. Empty: any order, but the same for each `skip`.
+  // In group, distinct and count_by, it names members of the results, or the field itself.
   std::vector<SortField> sort{};
-  // At most so many documents, after leaving out `skip` of them.
+  // At most so many documents, groups or values, after leaving out `skip` of them.
   uint64_t limit = UINT64_MAX;
   uint64_t skip = 0;
-  // Only these fields of each document, in its order; empty: whole documents.
-  std::vector<std::string> fields{};
+  // Only these fields of each document, in its order.
+  FieldList fields = FieldList::all();
   // Whole documents but for these fields.
   std::vector<std::string> without{};
   // Only the keys are of interest: the values are empty.
@@ -114,13 +144,19 @@ class DocumentCursor : public Cursor {
 // Threads: one at a time.
 class DocumentRange : public EntryRange {
  public:
+  static constexpr std::string_view kUnreadRows =
+      "a resume token marks the last row read; read the rows before asking for it";
+
   explicit DocumentRange(std::unique_ptr<DocumentCursor> cursor) : EntryRange(std::move(cursor)) {}
   explicit DocumentRange(Status status) : EntryRange(std::move(status)) {}
 
   // Stands for the place behind the document that the range is at, or the last one if it has ended:
-  // for QueryOptions::after. Empty if there was none.
+  // for QueryOptions::after. Empty if there was none. Throws an ashlar::Error if the range has
+  // documents, and no loop over them has begun.
   std::string resume_token() const {
     const auto* const documents = static_cast<const DocumentCursor*>(cursor());
+    if (documents != nullptr && documents->valid() && !has_begun())
+      argument_internal::refuse(kUnreadRows);
     return documents != nullptr ? documents->resume_token() : std::string();
   }
 };
@@ -169,7 +205,7 @@ struct Grouping {
   std::vector<Aggregate> values{};
 };
 
-// A plan, and what happened when it was run.
+// A plan, what happened when it was run, and how many documents had each field of the query.
 struct Explanation {
   std::string text;  // for people: one line for each step
   std::string json;  // the same for programs

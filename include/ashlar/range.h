@@ -38,6 +38,7 @@ struct Sharing {
   std::shared_ptr<Outcome> outcome;  // null until the range is moved
   std::atomic<unsigned> copies{0};
   bool is_error_read = false;
+  bool has_begun = false;  // begin() was called
 };
 }  // namespace range_internal
 
@@ -97,6 +98,11 @@ class Handle {
  protected:
   // Null if the range could not be opened, or was moved from.
   Cursor* cursor() const { return cursor_; }
+  Cursor* begin_loop() const {
+    if (cursor_ != nullptr) cursor_->sharing_.has_begun = true;
+    return cursor_;
+  }
+  bool has_begun() const { return cursor_->sharing_.has_begun; }
 
  private:
   friend struct Access;
@@ -160,7 +166,7 @@ class BasicRange : public range_internal::Handle, public std::ranges::view_base 
   // A range that is empty because it could not be opened.
   explicit BasicRange(Status status) : Handle(std::move(status)) {}
 
-  Iterator begin() const { return Iterator(cursor()); }
+  Iterator begin() const { return Iterator(begin_loop()); }
   std::default_sentinel_t end() const { return {}; }
   Iterator cbegin() const { return begin(); }
   std::default_sentinel_t cend() const { return {}; }

@@ -42,6 +42,7 @@ class Rows : public std::ranges::view_base {
     std::string name;
     bool has_tokens;
     std::optional<Row> row{};  // once it has been converted
+    bool has_advanced = false;
   };
 
  public:
@@ -64,6 +65,7 @@ class Rows : public std::ranges::view_base {
     Iterator& operator++() {
       if (is_end()) return *this;
       state_->row.reset();
+      state_->has_advanced = true;
       state_->source.cursor()->next();
       return *this;
     }
@@ -105,9 +107,12 @@ class Rows : public std::ranges::view_base {
   }
   // For QueryOptions::after: the place after the row that the loop is at, or after its last row.
   // Ask for a page with QueryOptions::limit, because std::views::take advances one row too far.
+  // It throws if there are rows, and none has been read.
   std::string resume_token() const {
     if (state_ == nullptr || !state_->has_tokens)
       throw Error(Status::invalid_argument("only the rows of find() have a resume token"));
+    if (!state_->row && !state_->has_advanced && !empty())
+      argument_internal::refuse(DocumentRange::kUnreadRows);
     return static_cast<const DocumentCursor*>(state_->source.cursor())->resume_token();
   }
 

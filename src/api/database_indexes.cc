@@ -10,6 +10,7 @@
 #include "base/try.h"
 #include "filter/collation.h"
 #include "filter/filter_limits.h"
+#include "filter/path_text.h"
 
 namespace ashlar {
 namespace {
@@ -69,6 +70,7 @@ Status Database::create_index(std::string_view name, const IndexOptions& options
   IndexOptions stored = options;
   stored.collation = locale_of_collation(options.collation);
   stored.exist_ok = false;
+  ASHLAR_TRY_ASSIGN(stored.fields, read_signs(options.fields));
   const rpc::Call call{.method = Method::kCreateIndex, .key = name, .index = &stored};
   const InnerCalls inner;
   if (inner.is_outermost()) ASHLAR_TRY(parts_->usage->check_write(call));

@@ -14,6 +14,7 @@
 #include "query/grouping.h"
 #include "query/listed_keys.h"
 #include "query/query_calls.h"
+#include "query/result_window.h"
 #include "query/time_forms.h"
 #include "txn/range_cursor.h"
 #include "txn/range_handle.h"
@@ -76,8 +77,27 @@ Changed change_in(TransactionState& state, const rpc::Call& call) {
                                                                     : updated;
 }
 
+// The options in a form that a holder or server of release 0.6.0 takes rightly or refuses; nullopt
+// if they have it. Neither protocol has an empty list of fields.
+Result<std::optional<QueryOptions>> portable_options(const rpc::Call& call) {
+  const bool has_no_fields = call.query->fields.empty() && !call.query->fields.is_all();
+  if (!has_no_fields && !lacks_sort_guard(*call.query)) return std::optional<QueryOptions>();
+  QueryOptions options = *call.query;
+  if (has_no_fields && (call.method == Method::kFind || call.method == Method::kExplain)) {
+    ASHLAR_TRY(QuerySpec::make(call.key, call.value, options).status());
+    options.fields = FieldList::all();
+    options.without = {"$"};
+  }
+  ASHLAR_TRY_ASSIGN(options.sort, read_signs(options.sort));
+  if (lacks_sort_guard(options)) options.sort.emplace_back(std::string(kSortGuard));
+  return std::optional(std::move(options));
+}
+
 template <typename Outcome>
-Outcome run_through(rpc::Delegate& delegate, const rpc::Call& call) {
+Outcome run_through(rpc::Delegate& delegate, rpc::Call call) {
+  const Result<std::optional<QueryOptions>> portable = portable_options(call);
+  if (!portable.ok()) return Outcome(portable.status());
+  if (const std::optional<QueryOptions>& options = *portable) call.query = &*options;
   if constexpr (kIsRange<Outcome>) {
     return delegate.open<Outcome>(call);
   } else if constexpr (std::is_same_v<Outcome, Changed>) {
@@ -123,6 +143,16 @@ Outcome run_on(const Database& database, const rpc::Call& call) {
   QueryMoment moment = QueryMoment::of(engine, indexes.shared_set(), *own);
   moment.snapshot = std::move(own);
   return run_at<Outcome>(std::move(moment), call);
+}
+
+template <typename Target>
+JsonRange run_for_results(const Target& target, const rpc::Call& call) {
+  return window_of_results(
+      call.grouping, call.operand, *call.query,
+      [&](const Grouping* grouping, const QueryOptions& options) {
+        return run_on<JsonRange>(
+            target, query_call(call.method, call.key, call.value, options, call.operand, grouping));
+      });
 }
 
 Changed change_on(const Transaction& transaction, const rpc::Call& call) {
@@ -229,6 +259,8 @@ Outcome run_query(Target& target, rpc::Call call) {
   const auto run = [&] {
     if constexpr (std::is_same_v<Outcome, Changed>) {
       return change_on(target, call);
+    } else if constexpr (std::is_same_v<Outcome, JsonRange>) {
+      return run_for_results(target, call);
     } else {
       return run_on<Outcome>(target, call);
     }

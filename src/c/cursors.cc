@@ -88,8 +88,9 @@ ashlar_status ashlar_cursor_resume_token(ashlar_cursor* cursor, char** token) {
     ASHLAR_TRY(check_cursor(cursor));
     const auto* const documents = std::get_if<DocumentRange>(&cursor->range);
     if (documents == nullptr) return Status::invalid_argument("the cursor is not from a find");
-    if (!cursor->has_returned_entry) return Status::not_found("the cursor has returned nothing");
-    return documents->resume_token();
+    if (cursor->has_returned_entry) return documents->resume_token();
+    if (documents->begin() == documents->end()) return Status::not_found("the query found nothing");
+    return Status::invalid_argument(std::string(DocumentRange::kUnreadRows));
   });
 }
 

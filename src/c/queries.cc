@@ -33,6 +33,7 @@ Result<QueryOptions> query_options(const ashlar_query_options* options,
   converted.limit = limit_or_all(given.limit);
   converted.skip = given.skip;
   ASHLAR_TRY_ASSIGN(converted.fields, paths(given.fields, given.field_count, "fields"));
+  if (given.fields == nullptr) converted.fields = FieldList::all();
   ASHLAR_TRY_ASSIGN(converted.without, paths(given.without, given.without_count, "without"));
   converted.keys_only = given.keys_only;
   converted.after = optional_text(given.after);

@@ -74,6 +74,12 @@ void fields(auto& code, Is<Grouping> auto& of) {
 void fields(auto& code, Is<IndexField> auto& of) {
   code(of.path, of.descending);
 }
+// An empty list arrives as none; see portable_options().
+void fields(auto& code, Is<FieldList> auto& of) {
+  using Names = std::vector<std::string>;
+  code(static_cast<std::conditional_t<std::is_const_v<std::remove_reference_t<decltype(of)>>,
+                                      const Names&, Names&>>(of));
+}
 void fields(auto& code, Is<QueryOptions> auto& of) {
   code(of.sort, of.limit, of.skip, of.fields, of.without, of.keys_only, of.after, of.plan,
        of.collation, of.upsert, of.upsert_key);

@@ -53,6 +53,7 @@ class JsonReader {
   }
   // After read(nullptr).
   const LocatedMember& located() const { return located_; }
+  bool has_met_depth_limit() const { return has_met_depth_limit_; }
 
  private:
   using Node = WantedParts::Node;
@@ -108,6 +109,7 @@ class JsonReader {
                               : "a value, a name or a sign between them is wrong or missing");
   }
   [[gnu::noinline]] bool fail_by_depth() {
+    has_met_depth_limit_ = true;
     return fail(at_, "nested deeper than " + std::to_string(kMaximumJsonDepth));
   }
   [[gnu::noinline]] bool fail_by_size() {
@@ -370,6 +372,7 @@ class JsonReader {
   std::size_t values_ = 0;
   bool only_counts_ = false;  // values are counted and not kept
   std::vector<Name> names_;   // of the members read so far of all open objects
+  bool has_met_depth_limit_ = false;
   LocatedMember located_;
   Status error_;
   std::string reason_;  // of error_
@@ -389,6 +392,12 @@ Status check_json_document(std::string_view text) {
 
 std::optional<JsonFault> find_grammar_fault(std::string_view text) {
   return JsonReader(text, {}).check_grammar();
+}
+
+bool is_too_deep_json(std::string_view text) {
+  if (text.size() <= std::size_t{2} * kMaximumJsonDepth) return false;
+  JsonReader reader(text, {});
+  return !reader.read(nullptr).ok() && reader.has_met_depth_limit() && !find_grammar_fault(text);
 }
 
 Result<LocatedMember> locate_member(std::string_view text, const WantedParts::Node& wanted) {

@@ -35,6 +35,9 @@ struct JsonFault {
 // Checks only the grammar and the encoding: a name may stand twice, and any depth is allowed.
 std::optional<JsonFault> find_grammar_fault(std::string_view text);
 
+// Whether the text is JSON that parse_json() refuses for its depth.
+bool is_too_deep_json(std::string_view text);
+
 struct LocatedMember {
   std::string_view value;   // a part of the text; empty if there is no such member
   bool has_blanks = false;  // anywhere between the tokens of the text

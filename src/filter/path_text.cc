@@ -106,6 +106,27 @@ Result<SingularPath> parse_path_or_names(std::string_view text) {
   return parse_field(text);
 }
 
+Result<std::vector<IndexField>> read_signs(std::vector<IndexField> fields) {
+  for (auto& [path, descending] : fields) {
+    if (!has_sign(path)) continue;
+    if (descending || has_sign(path.substr(1))) {
+      return Status::invalid_argument("field \"" + path + "\" has two directions; give one, or " +
+                                      "write $['" + path + "'] if the sign is part of the name");
+    }
+    descending = path.front() == '-';
+    path.erase(0, 1);
+  }
+  return fields;
+}
+
+void quote_signs(std::vector<IndexField>* fields) {
+  for (IndexField& field : *fields) {
+    if (!has_sign(field.path)) continue;
+    if (const auto path = parse_path_or_names(field.path); path.ok())
+      field.path = path->to_string();
+  }
+}
+
 std::vector<IndexField> read_field_list(std::string_view text) {
   static const RE2& item = *new RE2(R"((?is)[\s,]*((?:'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|[^,])+?))"
                                     R"((?:\s+(?:asc|(desc))(?:ending)?)?\s*(?:,[\s,]*|$))",

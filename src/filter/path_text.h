@@ -27,6 +27,17 @@ Result<SingularPath> parse_field(std::string_view text);
 // reads it, or else as names of any characters between dots (first name, @type).
 Result<SingularPath> parse_path_or_names(std::string_view text);
 
+// Whether a field of a sort or index starts with a sign that gives its direction.
+inline bool has_sign(std::string_view field) {
+  return field.size() > 1 && (field.front() == '-' || field.front() == '+');
+}
+// The fields with their signs moved into `descending`.
+//   kInvalidArgument  a field has two directions.
+Result<std::vector<IndexField>> read_signs(std::vector<IndexField> fields);
+// Up to release 0.6.0, a sign was part of an index field's name. This spells such stored fields so
+// that read_signs() keeps their meaning.
+void quote_signs(std::vector<IndexField>* fields);
+
 // Reads a list as a person types it: "age desc, name". A comma in quotes is part of a name.
 std::vector<IndexField> read_field_list(std::string_view text);
 

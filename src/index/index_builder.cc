@@ -10,6 +10,7 @@
 #include "base/key_space.h"
 #include "base/try.h"
 #include "db/write/commit_size.h"
+#include "document/json_reader.h"
 #include "index/index_catalogue.h"
 #include "index/index_upkeep.h"
 #include "index/unchanged_gate.h"
@@ -60,6 +61,7 @@ std::chrono::milliseconds delay_after(const Status& status) {
 struct IndexBuilder::Reading {
   Reading(Engine& engine, const std::shared_ptr<const Index>& index, const std::string& next)
       : id(index->id()),
+        is_new(index->definition().is_new),
         opened_ns(engine.env().monotonic_ns()),
         snapshot(engine.take_snapshot()),
         cursor(engine.new_cursor({.from = std::max(next, index->options().prefix),
@@ -74,6 +76,7 @@ struct IndexBuilder::Reading {
   }
 
   const IndexId id;
+  const bool is_new;
   const uint64_t opened_ns;
   const Snapshot snapshot;
   const std::unique_ptr<UserCursor> cursor;
@@ -278,7 +281,9 @@ Status IndexBuilder::read_chunk(Chunk* chunk, EntryChanges* changes) {
     bytes += entry.value.size();
     const StoredValue document{entry.value, cursor.expires_at_ms()};
     const std::size_t before = changes->changes().size();
-    ASHLAR_TRY(reading_->upkeep.collect(StoredKey(entry.key), nullptr, &document, changes));
+    const Status collected =
+        reading_->upkeep.collect(StoredKey(entry.key), nullptr, &document, changes);
+    if (!collected.ok() && (reading_->is_new || !is_too_deep_json(entry.value))) return collected;
     for (const EntryChange& change : std::span(changes->changes()).subspan(before)) {
       bytes += bytes_in_commit(change.key, change.value, change.expires_at_ms);
     }

@@ -307,6 +307,7 @@ Status IndexCatalogue::create_within_change(std::string_view name, const IndexOp
   definition.id = next_id_;
   definition.name = name;
   definition.options = options;
+  definition.is_new = true;
   if (!options.collation.empty()) {
     ASHLAR_TRY_ASSIGN(const auto collation, Collation::open(options.collation));
     definition.collation_version = collation->version();
@@ -390,6 +391,7 @@ Status IndexCatalogue::begin_anew(const ListedIndex& listed) {
   IndexDefinition definition = listed.index->definition();
   definition.state = IndexState::kBuilding;
   definition.message.clear();
+  definition.is_new = listed.state == IndexState::kFailed;
   definition.upgrading = listed.kept_up() && is_incomplete(*listed.index);
   if (const Collation* const collation = listed.index->collation()) {
     definition.collation_version = collation->version();

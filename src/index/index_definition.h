@@ -29,6 +29,9 @@ struct IndexDefinition {
   bool upgrading = false;
   // Documents with lone surrogates are known to have entries; see skipped_documents.h.
   bool accepts_lone_surrogates = false;
+  // Not stored. JSON that is too deep fails the build of a new index. Any other build leaves it
+  // out, as earlier releases did, so that an index that has worked is not lost.
+  bool is_new = false;
 
   // Compact JSON.
   std::string to_text() const;

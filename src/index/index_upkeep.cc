@@ -9,6 +9,7 @@
 #include "base/mutants.h"
 #include "base/try.h"
 #include "document/json_order.h"
+#include "document/json_reader.h"
 #include "index/stored_document.h"
 #include "index/unique_entries.h"
 
@@ -136,6 +137,10 @@ Status IndexUpkeep::collect_from_parts(std::string_view key, const StoredValue* 
   JsonValue fresh;
   const Result<bool> has_fresh =
       after == nullptr ? Result<bool>(false) : parse_document(after->text, parts_, &fresh);
+  // An earlier release has stored it, without entries. Its expiry may still change.
+  if (!has_fresh.ok() && before != nullptr && before->text == after->text &&
+      is_too_deep_json(after->text))
+    return {};
   if (!has_fresh.ok()) return about_document(user_key(key), has_fresh.status());
   const bool has_old = before != nullptr && parse_indexed_document(before->text, parts_, &old);
   if (!has_old && !*has_fresh) return {};

@@ -4,11 +4,14 @@
 #include <string>
 #include <utility>
 
+#include "ashlar/query.h"
 #include "base/printable.h"
 #include "document/json_reader.h"
 
 namespace ashlar {
 namespace {
+
+static_assert(kMaximumJsonDepth == kMaximumDocumentDepth);
 
 Result<bool> parse_up_to(std::size_t most_values, std::string_view value, const WantedParts& wanted,
                          JsonValue* document) {
@@ -25,7 +28,14 @@ Result<bool> parse_up_to(std::size_t most_values, std::string_view value, const 
 
 Result<bool> parse_document(std::string_view value, const WantedParts& wanted,
                             JsonValue* document) {
-  return parse_up_to(kMaximumJsonValues, value, wanted, document);
+  Result<bool> is_document = parse_up_to(kMaximumJsonValues, value, wanted, document);
+  if (is_document.ok() && !*is_document && is_too_deep_json(value)) {
+    is_document =
+        Status::too_large("the value is nested more than " + std::to_string(kMaximumJsonDepth) +
+                          " deep, which queries and indexes cannot read; flatten it, or keep it "
+                          "under another prefix");
+  }
+  return is_document;
 }
 
 bool parse_indexed_document(std::string_view value, const WantedParts& wanted,

@@ -11,7 +11,8 @@ namespace ashlar {
 
 // Puts the wanted parts of the document, or more, into *document. False if the value is not a
 // document.
-//   kTooLarge  the parts have more than kMaximumJsonValues values.
+//   kTooLarge  the parts have more than kMaximumJsonValues values, or the value is JSON that is
+//              deeper than kMaximumJsonDepth.
 Result<bool> parse_document(std::string_view value, const WantedParts& wanted, JsonValue* document);
 
 // The same without a limit, for finding the index entries that a document already has: an earlier

@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "env/read_ahead.h"
 #include "index/stored_document.h"
+#include "query/field_counts.h"
 #include "query/limited_matcher.h"
 #include "query/row_source.h"
 #include "txn/read_probes.h"
@@ -257,6 +258,7 @@ class FilterSource : public RowSource {
       : matcher_(context.spec.filter),
         wanted_(context.wanted),
         moment_(context.moment),
+        field_counts_(context.field_counts),
         are_matches_(are_matches(*node.children.front())),
         is_fetched_(node.children.front()->kind == PlanNode::Kind::kFetch),
         is_read_(!context.spec.read_paths.empty()),
@@ -279,6 +281,9 @@ class FilterSource : public RowSource {
     for (;;) {
       ASHLAR_TRY_ASSIGN(const bool found, child_->next(row));
       if (!found) return false;
+      if (field_counts_ != nullptr && !row->text.empty() &&
+          row->parse_parts(wanted_).value_or(false))
+        field_counts_->add(row->document);
       // A transaction may have changed a document since its key was found.
       const bool is_match = are_matches_ && !(is_fetched_ && moment_.own_changes() != changes_);
       // What has an entry in an index is a document.
@@ -297,6 +302,7 @@ class FilterSource : public RowSource {
   LimitedMatcher matcher_;
   const WantedParts& wanted_;
   const ReadMoment& moment_;
+  FieldCounts* const field_counts_;
   const uint64_t changes_ = moment_.own_changes();  // when the query began
   const bool are_matches_;
   const bool is_fetched_;

@@ -46,7 +46,8 @@ std::string_view step_name(Kind kind) {
 std::string describe_sort(const QuerySpec& spec) {
   std::string text;
   for (const SortPath& field : spec.sort) {
-    text += (text.empty() ? "" : ", ") + field.path.to_string();
+    text += (text.empty() ? "" : ", ") +
+            (field.is_key ? std::string(kKeyField) : field.path.to_string());
     if (field.descending) text += " descending";
   }
   return spec.locale.empty() ? text : text + ", collation " + spec.locale;
@@ -142,7 +143,7 @@ uint64_t documents_read(const PlanNode& node) {
 
 }  // namespace
 
-Explanation explain_run(const QueryRun& run, uint64_t time_ns) {
+Explanation explain_run(const QueryRun& run, uint64_t time_ns, const FieldCounts& fields) {
   const Plan& plan = run.plan();
   Explanation explanation;
   explanation.text = "plan: " + plan.name + " -- " + std::to_string(plan.root->actual.rows) +
@@ -160,6 +161,7 @@ Explanation explain_run(const QueryRun& run, uint64_t time_ns) {
   add_number("rows", plan.root->actual.rows, &object);
   add_number("documents_read", documents_read(*plan.root), &object);
   object.push_back({"root", to_value(*plan.root, run.spec())});
+  fields.describe(&explanation.text, &object);
   explanation.json = to_json(JsonValue::object(std::move(object)));
   return explanation;
 }

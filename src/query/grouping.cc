@@ -58,10 +58,7 @@ Result<std::unique_ptr<QueryRun>> GroupingSpec::start(QueryMoment moment, std::s
                                                       std::string_view filter,
                                                       const QueryOptions& options,
                                                       bool distinct) const {
-  const QueryOptions plain{.limit = options.limit,
-                           .skip = options.skip,
-                           .plan = options.plan,
-                           .progress = options.progress};
+  const QueryOptions plain{.plan = options.plan, .progress = options.progress};
   ASHLAR_TRY_ASSIGN(QuerySpec spec, QuerySpec::make(prefix, filter, plain));
   spec.reads_paths_only = true;
   for (const Field& field : by) spec.read_paths.push_back(field.path);

@@ -35,7 +35,7 @@ struct GroupingSpec {
 
   //   kInvalidArgument  a field is wrong, or two members of the result have the same name.
   static Result<GroupingSpec> make(const Grouping& grouping);
-  // Starts the query for its documents. Of the options it takes limit, skip, plan and progress.
+  // Starts the query for its documents. Of the options it takes plan and progress.
   Result<std::unique_ptr<QueryRun>> start(QueryMoment moment, std::string_view prefix,
                                           std::string_view filter, const QueryOptions& options,
                                           bool distinct = false) const;

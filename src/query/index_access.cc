@@ -546,6 +546,7 @@ IndexOrder order_of(const IndexAccess& access, const QuerySpec& spec) {
   bool has_direction = false;
   std::size_t field = 0;
   for (const SortPath& wanted : spec.sort) {
+    if (wanted.is_key) break;
     const std::size_t passed = has_direction ? access.fixed_fields : fields_before_order(access);
     while (field < passed && !same_path(index.path(field), wanted.path)) ++field;
     if (field == index.field_count() || !same_path(index.path(field), wanted.path) ||

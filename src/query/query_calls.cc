@@ -161,14 +161,20 @@ JsonRange group_documents(QueryMoment moment, std::string_view prefix, const Gro
 
 Result<Explanation> explain_query(QueryMoment moment, std::string_view prefix,
                                   std::string_view filter, const QueryOptions& options) {
-  Env& env = moment.reads->engine().env();
+  ReadMoment& reads = *moment.reads;
+  Env& env = reads.engine().env();
   const uint64_t start = env.monotonic_ns();
   ASHLAR_TRY_ASSIGN(QuerySpec spec, QuerySpec::make(prefix, filter, options));
-  ASHLAR_TRY_ASSIGN(auto run, QueryRun::start(std::move(spec), std::move(moment), true));
-  for (;;) {
-    ASHLAR_TRY_ASSIGN(const bool found, run->next());
-    if (!found) return explain_run(*run, env.monotonic_ns() - start);
+  FieldCounts fields(spec);
+  ASHLAR_TRY_ASSIGN(auto run, QueryRun::start(std::move(spec), std::move(moment), &fields));
+  for (bool found = true; found;) {
+    ASHLAR_TRY_ASSIGN(found, run->next());
   }
+  const uint64_t time_ns = env.monotonic_ns() - start;
+  // An index leads only to documents that have the field, with the operand's type.
+  if (fields.documents() == 0 || (run->plan().root->actual.rows == 0 && run->plan().name != "scan"))
+    ASHLAR_TRY(fields.sample(run->spec(), reads));
+  return explain_run(*run, time_ns, fields);
 }
 
 Result<uint64_t> update_documents(TransactionState& transaction, std::string_view prefix,

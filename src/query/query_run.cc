@@ -37,10 +37,10 @@ Status leave_order_of(const Index& index, QuerySpec* spec) {
   }
   ResumePoint sorted{
       .fingerprint = spec->after->fingerprint, .plan = {}, .order = {}, .key = spec->after->key};
-  for (const auto& [path, descending] : spec->sort) {
+  for (const auto& [path, descending, is_key] : spec->sort) {
     std::size_t field = 0;
     while (field < values.size() && !same_path(index.path(field), path)) ++field;
-    if (field == values.size()) return {};  // the planner refuses the token
+    if (is_key || field == values.size()) return {};  // the planner refuses the token
     append_order_key(values[field], descending, &sorted.order);
   }
   spec->after = std::move(sorted);
@@ -80,7 +80,7 @@ QueryMoment QueryMoment::of(TransactionState& transaction) {
 }
 
 Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec spec, QueryMoment moment,
-                                                  bool is_timed) {
+                                                  FieldCounts* field_counts) {
   spec.is_loop = moment.is_loop;
   spec.may_change = moment.may_change;
   for (const auto& index : moment.indexes) {
@@ -93,8 +93,9 @@ Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec spec, QueryMoment mo
   ASHLAR_TRY_ASSIGN(run->plan_, plan_with_complete_indexes(run->spec_, run->moment_));
   ExpiringReads* const reads = run->moment_.expiring_reads;
   run->context_.emplace(RunContext{*run->moment_.reads, run->spec_, run->spec_.wanted_parts(),
-                                   run->plan_.order, is_timed, reads,
+                                   run->plan_.order, field_counts != nullptr, reads,
                                    reads != nullptr ? reads->new_scan(run->spec_.limit) : 0});
+  run->context_->field_counts = field_counts;
   run->source_ = make_source(*run->plan_.root, *run->context_);
   return run;
 }

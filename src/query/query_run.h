@@ -39,9 +39,10 @@ struct QueryMoment {
 // Threads: one at a time.
 class QueryRun {
  public:
-  // Errors of planning. `is_timed`: steps take the time, for explain().
+  // Errors of planning. `field_counts` is for explain(), and must outlive the run. With it, steps
+  // also take the time.
   static Result<std::unique_ptr<QueryRun>> start(QuerySpec spec, QueryMoment moment,
-                                                 bool is_timed = false);
+                                                 FieldCounts* field_counts = nullptr);
 
   // Goes to the next row; false at the end.
   Result<bool> next();

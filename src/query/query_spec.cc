@@ -20,14 +20,14 @@ constexpr std::size_t kMaximumProjectedFields = 1000;
 
 Result<Projection> make_projection(const QueryOptions& options) {
   Projection projection;
-  const bool chooses = !options.fields.empty();
+  const bool chooses = !options.fields.is_all();
   if (chooses + !options.without.empty() + options.keys_only > 1) {
     return Status::invalid_argument("only one of fields, without and keys_only can be asked for");
   }
   if (options.keys_only) projection.kind = Projection::Kind::kNothing;
   if (chooses) projection.kind = Projection::Kind::kFields;
   if (!options.without.empty()) projection.kind = Projection::Kind::kWithout;
-  const auto& names = chooses ? options.fields : options.without;
+  const std::vector<std::string>& names = chooses ? options.fields : options.without;
   if (names.size() > kMaximumProjectedFields) {
     return Status::invalid_argument("a projection of more than " +
                                     std::to_string(kMaximumProjectedFields) + " fields");
@@ -47,7 +47,30 @@ Status set_collation(std::string locale, QuerySpec* spec) {
   return {};
 }
 
+Status set_sort(const std::vector<SortField>& given, QuerySpec* spec) {
+  ASHLAR_TRY_ASSIGN(std::vector<SortField> fields, read_signs(given));
+  while (!fields.empty() && fields.back().path == kSortGuard) fields.pop_back();
+  if (fields.size() > kMaximumSortFields) {
+    return Status::invalid_argument("a query sorts by at most " +
+                                    std::to_string(kMaximumSortFields) + " fields");
+  }
+  for (const SortField& field : fields) {
+    ASHLAR_TRY_ASSIGN(SingularPath path, parse_field(field.path));
+    spec->sort.push_back({std::move(path), field.descending, field.path == kKeyField});
+  }
+  return {};
+}
+
 }  // namespace
+
+bool lacks_sort_guard(const QueryOptions& options) {
+  const auto is_misread = [&](const SortField& field) {
+    return has_sign(field.path) ||
+           (field.path == kKeyField &&
+            (field.descending || &field != &options.sort.back() || !options.collation.empty()));
+  };
+  return std::ranges::any_of(options.sort, is_misread) && options.sort.back().path != kSortGuard;
+}
 
 Result<QuerySpec> QuerySpec::make(std::string_view prefix, std::string_view filter,
                                   const QueryOptions& options) {
@@ -59,20 +82,14 @@ Result<QuerySpec> QuerySpec::make(std::string_view prefix, std::string_view filt
   ASHLAR_TRY_ASSIGN(spec.filter, parse_limited_filter(filter));
   if (has_operator(spec.filter.root(), FilterOperator::kKey))
     spec.keys = key_bounds(spec.filter.root());
-  if (options.sort.size() > kMaximumSortFields) {
-    return Status::invalid_argument("a query sorts by at most " +
-                                    std::to_string(kMaximumSortFields) + " fields");
-  }
-  for (const SortField& field : options.sort) {
-    ASHLAR_TRY_ASSIGN(SingularPath path, parse_field(field.path));
-    spec.sort.push_back({std::move(path), field.descending});
-  }
+  if (!options.sort.empty()) ASHLAR_TRY(set_sort(options.sort, &spec));
   ASHLAR_TRY(set_collation(locale_of_collation(options.collation), &spec));
   spec.limit = spec.page_rows = options.limit;
   spec.skip = options.skip;
   ASHLAR_TRY_ASSIGN(spec.projection, make_projection(options));
   spec.forced_plan = options.plan;
-  spec.may_fall_back = options.plan.empty();
+  // A fallback continues a scan in ascending order.
+  spec.may_fall_back = options.plan.empty() && !(spec.sorts_by_key() && spec.sort[0].descending);
   spec.progress = options.progress;
   if (!options.after.empty()) {
     ASHLAR_TRY_ASSIGN(spec.after, ResumePoint::parse(options.after));
@@ -113,6 +130,7 @@ uint64_t QuerySpec::fingerprint() const {
   for (const SortPath& field : sort) {
     append_prefixed(&text, field.path.to_string());
     text.push_back(field.descending ? 'd' : 'a');
+    if (field.is_key && !is_order_of_ties(field)) text.push_back('k');
   }
   if (collation != nullptr) append_prefixed(&text, locale + " " + collation->version());
   return hash_key(text);

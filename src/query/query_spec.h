@@ -22,9 +22,20 @@
 
 namespace ashlar {
 
+// As a sort field, the document's key.
+inline constexpr std::string_view kKeyField = "$key";
+
+// Release 0.6.0 takes "-age" and "$key" for names, and would give a wrong order. So a sort that it
+// would misread goes to another process with this as its last field, which is no path to 0.6.0.
+// QuerySpec::make() drops it.
+inline constexpr std::string_view kSortGuard = "$[this sort needs Ashlar 0.7.0 on every node]";
+// Whether the sort needs kSortGuard and lacks it.
+bool lacks_sort_guard(const QueryOptions& options);
+
 struct SortPath {
   SingularPath path;
   bool descending = false;
+  bool is_key = false;  // then `path` only names it
 };
 
 // What of each document is wanted in the end.
@@ -62,6 +73,12 @@ struct QuerySpec {
 
   // skip + limit, or UINT64_MAX.
   uint64_t wanted_rows() const { return skip + std::min(limit, UINT64_MAX - skip); }
+  // Whether a scan of the keys, in the direction of the first sort field, gives the whole order.
+  bool sorts_by_key() const { return !sort.empty() && sort.front().is_key && collation == nullptr; }
+  // Whether the field asks for no more than the order that ties have anyway.
+  bool is_order_of_ties(const SortPath& field) const {
+    return field.is_key && !field.descending && &field == &sort.back() && collation == nullptr;
+  }
   // The keys [first, second) that prefix and filter allow; an empty end means none.
   std::pair<std::string, std::string> key_range() const;
   // Of documents, while the query runs: for its filter, its order and grouping.

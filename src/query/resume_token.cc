@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/hex.h"
 #include "filter/collation.h"
+#include "query/query_spec.h"
 
 namespace ashlar {
 namespace {
@@ -88,6 +89,7 @@ uint64_t shape_of_query(std::string_view prefix, std::string_view filter,
     append_prefixed(&text, field.path);
     text.push_back(field.descending ? 'd' : 'a');
   }
+  if (lacks_sort_guard(options)) text.push_back('k');  // a token of 0.6.0 has another order
   if (!options.collation.empty())
     append_prefixed(&text, options.collation + Collation::ignoring_case().version());
   append_without_values(filter, &text);

@@ -36,6 +36,7 @@ struct Row {
   Result<bool> parse_parts(const WantedParts& wanted);
 };
 
+class FieldCounts;
 struct RunContext;
 
 // Threads: one at a time.
@@ -63,6 +64,7 @@ struct RunContext {
   mutable uint64_t looked_at = 0;           // documents and entries that scans have met
   mutable uint64_t fetched = 0;             // documents read by key
   const RunContext* outer = nullptr;        // of a fallback: the query's, which counts its rows
+  FieldCounts* field_counts = nullptr;      // if not null, it gets each document that is examined
 
   // To be called for each of them: tells the caller now and then. kAborted if he has enough.
   Status count_row(uint64_t rows = 1) const;

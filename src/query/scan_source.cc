@@ -12,9 +12,13 @@ class ScanSource : public RowSource {
     auto [from, to] = spec.key_range();
     CursorBounds bounds{std::move(from), std::move(to)};
     bounds.user_keys = true;
+    bounds.reverse = spec.sorts_by_key() && spec.sort.front().descending;
     // A client can forge a token, so its key may be outside the prefix.
-    if (context.order == RowOrder::kByKey && spec.after && spec.after->key >= bounds.from) {
-      bounds.from = spec.after->key + '\0';
+    if (spec.after && (context.order == RowOrder::kByKey || spec.sorts_by_key())) {
+      const std::string& key = spec.after->key;
+      if (!bounds.reverse && key >= bounds.from) bounds.from = key + '\0';
+      if (bounds.reverse && key > bounds.from && (bounds.to.empty() || key < bounds.to))
+        bounds.to = key;
     }
     cursor_ = context.moment.new_cursor(std::move(bounds));
   }

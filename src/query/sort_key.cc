@@ -7,9 +7,20 @@
 
 namespace ashlar {
 
-void append_sort_key(const QuerySpec& spec, const JsonValue& document, std::string* out) {
+void append_sort_key(const QuerySpec& spec, std::string_view key, const JsonValue& document,
+                     std::string* out) {
   static const JsonValue& null = *new JsonValue;  // static objects may still query
   for (const SortPath& field : spec.sort) {
+    if (spec.is_order_of_ties(field)) {
+      append_order_key(null, false, out);  // as in the tokens and shards of release 0.6.0
+      continue;
+    }
+    if (field.is_key) {
+      append_text_order_key(
+          spec.collation != nullptr ? spec.collation->sort_key(key) : std::string(key),
+          field.descending, out);
+      continue;
+    }
     const JsonValue* first = nullptr;
     JsonValue collated;  // *first, if that is the sort key of a string
     const auto is_first = [&](const JsonValue& value) {
@@ -21,9 +32,9 @@ void append_sort_key(const QuerySpec& spec, const JsonValue& document, std::stri
         if (is_first(value)) first = &value;
         return;
       }
-      JsonValue key = JsonValue::string(spec.collation->sort_key(value.as_text()));
-      if (!is_first(key)) return;
-      collated = std::move(key);
+      JsonValue place = JsonValue::string(spec.collation->sort_key(value.as_text()));
+      if (!is_first(place)) return;
+      collated = std::move(place);
       first = &collated;
     };
     visit_path_values(document, field.path, [&](const JsonValue* found) {

@@ -17,6 +17,8 @@ class SortSource : public RowSource {
         actual_(node.actual),
         wanted_(context.wanted),
         presorted_fields_(node.order.sort_fields),
+        is_in_order_(spec_.sorts_by_key() &&
+                     node.children.front()->children.front()->kind == PlanNode::Kind::kScan),
         child_(make_source(*node.children.front(), context)),
         sorter_(context.moment.engine(), {.keep = context.spec.wanted_rows()}) {}
 
@@ -48,13 +50,13 @@ class SortSource : public RowSource {
   Status sort() {
     Row row;
     std::string last_ties;  // once there are enough rows, only these can displace one
-    for (uint64_t taken = 0;;) {
+    for (uint64_t taken = 0; !is_in_order_ || taken < spec_.wanted_rows();) {
       ASHLAR_TRY_ASSIGN(const bool found, child_->next(&row));
       if (!found) break;
       ASHLAR_TRY_ASSIGN(const bool is_document, row.parse_parts(wanted_));
       if (!is_document) continue;
       row.order.clear();
-      append_sort_key(spec_, row.document, &row.order);
+      append_sort_key(spec_, row.key, row.document, &row.order);
       if (!row.order.starts_with(last_ties)) break;
       if (spec_.after && !is_behind(row)) continue;
       if (++taken == spec_.wanted_rows()) {
@@ -80,6 +82,7 @@ class SortSource : public RowSource {
   PlanNode::Actual& actual_;
   const WantedParts& wanted_;
   const std::size_t presorted_fields_;
+  const bool is_in_order_;  // the rows come from a scan that follows the sort by key
   const std::unique_ptr<RowSource> child_;
   ExternalSorter sorter_;
   bool is_sorted_ = false;

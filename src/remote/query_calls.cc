@@ -8,7 +8,6 @@
 #include "query/query_spec.h"
 #include "query/update_text.h"
 #include "remote/calls.h"
-#include "remote/local_results.h"
 #include "remote/paged_cursor.h"
 #include "remote/server_errors.h"
 
@@ -88,11 +87,6 @@ void add_grouping(const Grouping& grouping, Words* words) {
   }
 }
 
-// In ASH.GROUP and ASH.DISTINCT, LIMIT counts results and not documents.
-bool has_window(const QueryOptions& options) {
-  return options.skip != 0 || options.limit != UINT64_MAX;
-}
-
 rpc::Scan pages_of(PageFetcher fetcher, PagedQuery query) {
   auto cursor = std::make_unique<PagedCursor>(std::move(fetcher), std::move(query));
   ASHLAR_TRY(cursor->status());
@@ -111,23 +105,11 @@ rpc::Scan scan_documents(PageFetcher fetcher, const Call& call, Paging paging) {
        options.skip, options.after, options.progress, paging, !options.sort.empty()});
 }
 
-// For groups and distinct values.
-rpc::Scan scan_results(PageFetcher fetcher, Call call, const Paging& paging) {
-  const QueryOptions options{.limit = call.query->limit,
-                             .skip = call.query->skip,
-                             .plan = call.query->plan,
-                             .progress = call.query->progress};
+// For groups and distinct values. The caller sorts and cuts them; see query/result_window.h.
+rpc::Scan scan_results(PageFetcher fetcher, Call call) {
+  const QueryOptions options{.plan = call.query->plan, .progress = call.query->progress};
   call.query = &options;
   const bool groups = call.method == Method::kGroup;
-  // ASH.GROUP would add a count to a grouping without aggregates.
-  if (has_window(options) || (groups && call.grouping->values.empty())) {
-    call.method = Method::kFind;
-    ASHLAR_TRY_ASSIGN(auto documents,
-                      scan_documents(std::move(fetcher), call, {.used = paging.used}));
-    return query_copy_of(DocumentRange(std::move(documents)), [&](const Database& copy) {
-      return groups ? copy.group({}, *call.grouping) : copy.distinct({}, call.operand);
-    });
-  }
   ASHLAR_TRY_ASSIGN(Words words, query_words(groups ? "ASH.GROUP" : "ASH.DISTINCT", call));
   if (groups) add_grouping(*call.grouping, &words);
   return pages_of(std::move(fetcher),
@@ -241,7 +223,7 @@ rpc::Scan scan_with(PageFetcher fetcher, const Call& call, const Paging& paging)
   if (call.method == Method::kFind) {
     return scan_documents(std::move(fetcher), call, paging);
   }
-  if (call.query != nullptr) return scan_results(std::move(fetcher), call, paging);
+  if (call.query != nullptr) return scan_results(std::move(fetcher), call);
   PagedQuery query = call.method == Method::kKeys
                          ? range_query(call, end_of_prefix(call.key), Rows::kKeys)
                          : range_query(call, call.value, Rows::kEntries);

@@ -66,7 +66,7 @@ std::unique_ptr<DocumentCursor> WriteQueue::watch(std::unique_ptr<DocumentCursor
                                                   const Call& call) {
   const bool has_documents =
       call.method == Method::kRange || (call.method == Method::kFind && !call.query->keys_only &&
-                                        call.query->fields.empty() && call.query->without.empty());
+                                        call.query->fields.is_all() && call.query->without.empty());
   if (!has_documents) return rows;
   return std::make_unique<WatchedCursor>(std::move(rows), shared_from_this());
 }

@@ -60,9 +60,12 @@ static void find_sorts_projects_and_resumes(ashlar_db* db) {
   ashlar_cursor* cursor;
   ashlar_entry entry;
   char* token;
-  add_users(db);
   OK(ashlar_find(db, NULL, BYTES("u"), NULL, &options, &cursor));
   RETURNS(ASHLAR_NOT_FOUND, ashlar_cursor_resume_token(cursor, &token));
+  ashlar_cursor_free(cursor);
+  add_users(db);
+  OK(ashlar_find(db, NULL, BYTES("u"), NULL, &options, &cursor));
+  RETURNS(ASHLAR_INVALID_ARGUMENT, ashlar_cursor_resume_token(cursor, &token));
   OK(ashlar_cursor_next(cursor, &entry));
   OK(ashlar_cursor_resume_token(cursor, &token));
   ashlar_cursor_free(cursor);

@@ -44,7 +44,7 @@ struct Names {
   explicit Names(std::vector<std::string> given) : texts(std::move(given)) {
     for (const std::string& text : texts) {
       plain.push_back(text.c_str());
-      ordered.push_back({&text[text.starts_with('-') ? 1 : 0], text.starts_with('-')});
+      ordered.push_back({text.c_str(), false});
     }
   }
 
@@ -109,7 +109,9 @@ std::optional<Json> run_query(ashlar_db* db, const Case& c) {
   options.sort_count = sort.ordered.size();
   options.limit = c.arguments.value("limit", 0U);
   options.skip = c.arguments.value("skip", 0U);
-  options.fields = fields.plain.data();
+  const char* const no_field = nullptr;
+  if (c.arguments.contains("fields"))
+    options.fields = fields.plain.empty() ? &no_field : fields.plain.data();
   options.field_count = fields.plain.size();
   options.without = without.plain.data();
   options.without_count = without.plain.size();

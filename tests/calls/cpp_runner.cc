@@ -92,7 +92,7 @@ std::optional<Json> run_query(Target& db, const Case& c) {
   if (c.is("delete_where")) return must(db.delete_where(prefix, filter, options));
   if (!c.is("count_by")) return std::nullopt;
   Json rows = Json::array();
-  for (const ValueCount& each : must(db.count_by(prefix, field, filter)))
+  for (const ValueCount& each : must(db.count_by(prefix, field, filter, options)))
     rows.push_back(Json::array({to_row(each.value), each.count}));
   return rows;
 }

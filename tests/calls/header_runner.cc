@@ -73,7 +73,7 @@ std::optional<Json> run_query(auto& db, const Case& c, const auto& filter) {
   if (c.is("find")) return list_of(db.find(prefix, filter, options));
   if (c.is("find_one")) return shown(db.find_one(prefix, filter, options));
   if (c.is("count_where")) return db.count_where(prefix, filter, options);
-  if (c.is("count_by")) return db.count_by(prefix, field, filter);
+  if (c.is("count_by")) return db.count_by(prefix, field, filter, options);
   if (c.is("distinct")) return list_of(db.distinct(prefix, field, filter, options));
   if (c.is("group")) return list_of(db.group(prefix, {c.texts("by"), {count()}}, filter, options));
   if (c.is("explain")) return Json::parse(db.explain(prefix, filter, options).json).at("plan");

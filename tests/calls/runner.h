@@ -29,15 +29,14 @@ struct Case {
   }
   std::chrono::milliseconds ttl() const { return std::chrono::seconds(arguments.value("ttl", 0)); }
   std::vector<SortField> order(const char* name) const {
-    std::vector<SortField> fields;
-    for (const std::string& field : texts(name)) fields.push_back(signed_field(field));
-    return fields;
+    const std::vector<std::string> fields = texts(name);
+    return {fields.begin(), fields.end()};
   }
   QueryOptions query_options() const {
     return {.sort = order("sort"),
             .limit = arguments.value("limit", UINT64_MAX),
             .skip = arguments.value("skip", 0U),
-            .fields = texts("fields"),
+            .fields = arguments.contains("fields") ? FieldList(texts("fields")) : FieldList::all(),
             .without = texts("without")};
   }
   IndexOptions index_options() const {

@@ -105,6 +105,12 @@ def test_a_broken_one_line_array_is_not_skipped_in_silence(ashlar):
     assert "the rest of the array cannot be read" in done.err
 
 
+def test_a_document_that_is_too_deep_is_a_bad_line(ashlar):
+    lines = '{"id": 1}\n{"id": 2, "a": %s}\n' % ("[" * 256 + "]" * 256)
+    assert "deeper than 256" in load(ashlar, lines, "--skip-bad", code=1).err
+    assert list(stored(ashlar)) == ["1"]
+
+
 def test_joined_files(ashlar):
     load(ashlar, '\ufeff[{"id": 1}]\n\ufeff[]\n[{"id": 2}]{"id": 3}{"id": 4}')
     assert list(stored(ashlar)) == ["1", "2", "3", "4"]

@@ -86,9 +86,14 @@ def test_like_and_collation_on_an_indexed_field_with_a_hyphen(ashlar):
     assert found(ashlar, "u: order by e-mail collation en") == ["u:adam", "u:Émile", "u:Zoe"]
 
 
-def test_a_sign_before_a_sort_field_gets_a_warning(ashlar):
+def test_a_sign_before_a_sort_field_is_its_direction(ashlar):
+    ashlar("set", "f:1", '{"size": 1, "-size": 2}')
+    ashlar("set", "f:2", '{"size": 2, "-size": 1}')
+    assert found(ashlar, "f: order by -size") == ["f:2", "f:1"]
+    assert found(ashlar, 'f: order by $["-size"] desc') == ["f:1", "f:2"]
+
+
+def test_explain_shows_the_types_of_fields(ashlar):
     ashlar("set", "f:1", '{"size": 1}')
-    assert ashlar("find", 'f: order by $["-size"], size desc').err == ""
-    for line in ("find f: order by -size", "explain f: order by name, -size limit 1",
-                 "index create i on f: fields -size", "delete f: where size = 1 order by -size"):
-        assert "'size desc'" in ashlar(stdin=line).err
+    assert ashlar("explain", 'f: where size = "1" order by sise').out.endswith(
+        "  size -- in 1: 1 number\n  sise -- in none\n")

@@ -141,6 +141,23 @@ def test_queries_equal_those_of_one_server(twins):
         twins.same_pages(*command)
 
 
+def test_signs_and_keys_sort_across_shards(twins):
+    query = ("ASH.FIND", "user:", "", "KEYSONLY", "LIMIT", 23)
+    keys = sorted(all_rows(twins.single, *query))
+    assert all_rows(twins.wide, *query, "SORTBY", "-$key") == keys[::-1]
+    assert all_rows(twins.wide, *query, "SORTBY", "$key", "SORTBY", "age") == keys
+    assert (all_rows(twins.wide, *query, "SORTBY", "-age", "SORTBY", "-$key")
+            == all_rows(twins.single, *query, "SORTBY", "age", "DESC", "SORTBY", "$key", "DESC"))
+
+
+def test_an_explanation_sums_the_fields_of_all_shards(twins):
+    query = ("ASH.EXPLAIN", "user:", "agee = 1", "SORTBY", "-age", "PLAN", "scan", "JSON")
+    wide, single = (json.loads(call(*query)) for call in (twins.wide, twins.single))
+    assert wide["fields"] == single["fields"] and wide["fields"]["age"]["documents"] > 100
+    assert wide["documents_examined"] == single["documents_examined"] >= 200
+    assert wide["root"] == wide["shards"][0]["root"]
+
+
 def test_errors_equal_those_of_one_server(twins):
     for command in [("ASH.RANGE", "a"), ("ASH.PREFIX", "a", "AFTER", "x"), ("ASH.FIND",),
                     ("ASH.FIND", "user:", "age >"), ("ASH.FIND", "user:", "", "AFTER", "00"),

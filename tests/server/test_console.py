@@ -313,6 +313,7 @@ def test_queries_show_rows_and_plans_and_use_a_new_index(admin, redis, visit):
     rows = tab.rows("Rows")
     assert (len(rows), rows[0], rows[1][1:]) == (10, ["user:big", BIG, ""], ["49", "Rome"])
     tab.see("601 documents read")
+    assert tab.rows("Fields") == [["age", "601", "601 number"]]
     tab.click("Next rows")
     tab.see("Page 2, 3 rows")
     tab.fill("Filter", 'city contains "om"')

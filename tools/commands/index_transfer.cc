@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
+#include "filter/path_text.h"
 #include "tools/commands/index_building.h"
 #include "tools/format/text.h"
 #include "tools/import/index_lines.h"
@@ -35,6 +36,7 @@ Result<std::vector<IndexInfo>> indexes_to_export(Session& session, const Argumen
     std::erase_if(*listed, [&](const IndexInfo& index) {
       return !index.options.prefix.starts_with(prefix) && !prefix.starts_with(index.options.prefix);
     });
+    for (IndexInfo& index : *listed) quote_signs(&index.options.fields);
   }
   return choose_indexes(listed, arguments.has("--with-indexes"),
                         [&](const std::string& message) { session.out().note(message); });

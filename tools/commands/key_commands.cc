@@ -31,7 +31,7 @@ void warn_if_no_document(const Output& out, const std::string& word, std::string
   const Status document = check_json_document(value);
   if (document.ok()) return;
   if (const Status json = check_json(value); json.ok()) {
-    out.note(fmt::format("stored as text, for queries pass it over: {}", document.message()));
+    out.note(fmt::format("stored as text, for queries cannot read it: {}", document.message()));
   } else if (word.starts_with('{')) {
     out.note(fmt::format("stored as text, for it is no JSON: {}", json.message()));
   }

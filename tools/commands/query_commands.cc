@@ -112,7 +112,7 @@ Outcome find(Session& session, const Arguments& arguments) {
   // Columns read their own fields. A projection would move the elements that they select by
   // position.
   if (format != RowFormat::kLines && shape.has_value && query.options.without.empty()) {
-    for (const std::string& field : std::exchange(query.options.fields, {})) {
+    for (const std::string& field : std::exchange(query.options.fields, FieldList::all())) {
       ASHLAR_TRY(parse_field(field).status());
     }
   }
@@ -229,10 +229,9 @@ std::vector<Command> query_commands() {
        .group = kGroup,
        .synopsis = "PREFIX FIELD [where FILTER] [CLAUSE...]",
        .summary = "List the different values of a field, in their order.",
-       .details =
-           "  distinct user: address.city where age > 30\n"
-           "Elements of arrays count each on their own. CLAUSE: limit N  skip N  plan …, all of\n"
-           "the documents looked at.",
+       .details = "  distinct user: address.city where age > 30\n"
+                  "Elements of arrays count each on their own.\n"
+                  "CLAUSE: order by FIELD desc  limit N  skip N  plan …",
        .takes_text = true,
        .minimum_words = 1,
        .maximum_words = 1,
@@ -243,10 +242,9 @@ std::vector<Command> query_commands() {
        .group = kGroup,
        .synopsis = "PREFIX FIELD [where FILTER] [CLAUSE...]",
        .summary = "Count the documents for each value of a field.",
-       .details =
-           "  countby article: tags where published exists\n"
-           "Each element of an array counts as a value. CLAUSE: limit N  skip N  plan …, all of\n"
-           "the documents looked at.",
+       .details = "  countby article: tags where published exists\n"
+                  "Each element of an array counts as a value.\n"
+                  "CLAUSE: order by count|FIELD [asc|desc], …  limit N  skip N  plan …",
        .takes_text = true,
        .minimum_words = 1,
        .maximum_words = 1,
@@ -257,11 +255,10 @@ std::vector<Command> query_commands() {
        .group = kGroup,
        .synopsis = "[PREFIX] [by FIELD, …] [compute VALUE, …] [where FILTER] [CLAUSE...]",
        .summary = "Compute numbers for groups of documents.",
-       .details =
-           "  group user: by city compute count, avg age as mean, max age where age > 18\n"
-           "VALUE: count  sum FIELD  avg FIELD  min FIELD  max FIELD, each with [as NAME];\n"
-           "count unless given. Without by: one group of all. CLAUSE: limit N  skip N  plan …,\n"
-           "all of the documents looked at.",
+       .details = "  group user: by city compute count, avg age as mean, max age where age > 18\n"
+                  "VALUE: count  sum FIELD  avg FIELD  min FIELD  max FIELD, each with [as NAME];\n"
+                  "count unless given. Without by: one group of all.\n"
+                  "CLAUSE: order by NAME [asc|desc], …  limit N  skip N  plan …",
        .takes_text = true,
        .maximum_words = 1,
        .options = {kFormatOption, kOutputOption, kGzipOption, kNoGuardOption},
@@ -271,6 +268,7 @@ std::vector<Command> query_commands() {
        .group = kGroup,
        .synopsis = "[find] [PREFIX] [where FILTER] [CLAUSE...]",
        .summary = "Run a find and tell how it was done: plan, rows and time of each step.",
+       .details = "It also counts the documents that have each field of the query, by type.",
        .takes_text = true,
        .maximum_words = 1,
        .completes_keys = true,

@@ -86,7 +86,8 @@ void report_import(const Output& out, const ImportReport& report, const ImportOp
                   rate_of(report.imported, elapsed));
   if (report.expired > 0) text += fmt::format("; {} had expired", human_count(report.expired));
   if (report.unqueryable > 0) {
-    text += fmt::format("; {} stored as text, which queries skip", human_count(report.unqueryable));
+    text += fmt::format("; {} stored as text, which queries cannot read",
+                        human_count(report.unqueryable));
   }
   if (options.skip_bad && report.bad > 0) {
     text += fmt::format("; {} left out", human_count(report.bad, "bad line", "bad lines"));

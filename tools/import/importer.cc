@@ -197,7 +197,7 @@ void Importer::warn_if_unqueryable(const JsonLine& entry) {
   if (document.ok() || !is_json(value) || ++report_.unqueryable > 1) return;
   const std::string place =
       line_ == 0 ? redis::key_text({0, entry.key}) : fmt::format("line {}", line_);
-  on_note_(fmt::format("{}, {}, stored as text, which queries skip: {}", name_, place,
+  on_note_(fmt::format("{}, {}, stored as text, which queries cannot read: {}", name_, place,
                        document.message()));
 }
 

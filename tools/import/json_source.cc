@@ -211,6 +211,10 @@ class JsonSource : public EntrySource {
     if (!read->entry.is_document && !is_json_object(text)) {
       return refuse(find_json_fault(text, *input_), read);
     }
+    if (!read->entry.is_document && is_too_deep_json(text)) {
+      read->problem = check_json_document(text);
+      return;
+    }
     std::string& document = read->entry.value;
     document = compact_json(text);
     if (document.find("{\"$") == std::string::npos) return;

@@ -435,8 +435,9 @@ std::vector<std::string_view> clause_words(std::string_view command) {
     return {"where", "select", "without", "order",     "limit",
             "skip",  "after",  "plan",    "collation", "collate"};
   }
-  if (command == "count" || takes_field(command)) return {"where", "limit", "skip", "plan"};
-  if (command == "group") return {"by", "compute", "where", "limit", "skip", "plan"};
+  if (command == "count") return {"where", "limit", "skip", "plan"};
+  if (takes_field(command)) return {"where", "order", "limit", "skip", "plan"};
+  if (command == "group") return {"by", "compute", "where", "order", "limit", "skip", "plan"};
   if (command == "delete") {
     return {"where", "order", "limit", "skip", "plan", "collation", "collate"};
   }

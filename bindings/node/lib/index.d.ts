@@ -133,7 +133,7 @@ export interface ReadQueryOptions extends QueryOptions {
 }
 
 export interface ExplainOptions extends ReadQueryOptions {
-  /** Returns only these fields. */
+  /** Returns only these fields. An empty list gives {} for each document. */
   fields?: string | string[] | undefined;
   /** Returns all but these fields. */
   without?: string | string[] | undefined;

@@ -23,6 +23,8 @@ function orderedFields(fields, name) {
   return [fields ?? []].flat().flatMap(/** @returns {object} */ (field) => {
     if (typeof field === "string") return { signed: field };
     if (tagOf(field) !== "Object") throw invalid(`${name} must name fields`);
+    const signed = Object.keys(field).find((path) => /^-./.test(path));
+    if (signed) throw invalid(`'${signed}' has two directions; give one, or write $['${signed}']`);
     return Object.entries(field).map(([path, direction]) => ({
       path,
       descending: choice(direction, `the direction of ${path}`,
@@ -41,7 +43,7 @@ class Query {
     const limit = given.limit ?? Infinity;
     this.limit = limit === Infinity || limit === -1 ? -1 : wholeNumber(limit, "limit");
     this.skip = wholeNumber(given.skip ?? 0, "skip");
-    this.fields = texts(given.fields, "fields");
+    this.fields = (given.fields ?? null) === null ? undefined : texts(given.fields, "fields");
     this.without = texts(given.without, "without");
     this.after = text(given.after ?? "", "after");
     this.plan = text(given.plan ?? "", "plan");

@@ -53,7 +53,7 @@ napi_value open_query(const Call& call) {
   options.sort = fields_of(given["sort"]);
   options.limit = static_cast<uint64_t>(given["limit"].integer());
   options.skip = static_cast<uint64_t>(given["skip"].integer());
-  options.fields = given["fields"].byte_strings();
+  if (!given["fields"].is_undefined()) options.fields = given["fields"].byte_strings();
   options.without = given["without"].byte_strings();
   options.after = given["after"].bytes();
   options.plan = given["plan"].bytes();

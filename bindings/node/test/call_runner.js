@@ -37,9 +37,10 @@ const DATA_CALLS = {
   find: (db, { prefix, where, ...options }) => db.find(prefix, where, options).all(),
   find_one: (db, { prefix, where, sort }) => db.findOne(prefix, where, { sort }).then(pair),
   count_where: (db, { prefix, where }) => db.countWhere(prefix, where),
-  count_by: async (db, { prefix, field, where }) => [...await db.countBy(prefix, field, where)],
-  distinct: (db, { prefix, field, where }) => db.distinct(prefix, field, where),
-  group: (db, { prefix, by, where, limit }) => db.group(prefix, { by }, where, { limit }),
+  count_by: async (db, { prefix, field, where, ...options }) =>
+    [...await db.countBy(prefix, field, where, options)],
+  distinct: (db, { prefix, field, where, ...options }) => db.distinct(prefix, field, where, options),
+  group: (db, { prefix, by, where, ...options }) => db.group(prefix, { by }, where, options),
   explain: async (db, { prefix, where }) => (await db.explain(prefix, where)).plan.plan,
   update_one: (db, { prefix, where, update, sort }) =>
     db.updateOne(prefix, where, update, { sort }).then(pair),

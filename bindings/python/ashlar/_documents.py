@@ -25,6 +25,11 @@ def paths(fields: Fields | None) -> tuple[str, ...]:
     return tuple(fields)
 
 
+def selected(fields: Fields | None) -> tuple[str, ...] | None:
+    """None stands for whole documents, and an empty list for no field."""
+    return None if fields is None else paths(fields)
+
+
 def signed(path: str, direction: Direction) -> str:
     if isinstance(direction, bool) or direction not in SIGNS:
         raise InvalidArgumentError(f"the direction of {path!r} must be 1, -1, 'asc' or 'desc'")
@@ -96,6 +101,10 @@ class Documents(Store[str, Any]):
             prefix, where = "", prefix
         return prefix, self._text(where), ordered_paths(sort), limit, *others
 
+    def _results_query(self, prefix: Key | Filter, where: Filter | None, sort: Order | None,
+                       limit: int | None, skip: int) -> tuple[Any, ...]:
+        return self._query(prefix, where, sort, limit, False, "", None, (), skip)
+
     def find(self, prefix: Key | Filter = "", where: Filter | None = None, *,
              sort: Order | None = None, limit: int | None = None, skip: int = 0,
              fields: Fields | None = None, without: Fields | None = None, after: str | None = None,
@@ -106,7 +115,7 @@ class Documents(Store[str, Any]):
         locale for it. `fields` and `without` select parts of documents. `after` takes an earlier
         cursor's resume_token().
         """
-        return self._find(self._query(prefix, where, sort, limit, False, "", paths(fields),
+        return self._find(self._query(prefix, where, sort, limit, False, "", selected(fields),
                                       paths(without), skip, "" if after is None else after, plan,
                                       collation))
 
@@ -115,43 +124,52 @@ class Documents(Store[str, Any]):
                  without: Fields | None = None) -> Pair | None:
         """Return the first pair of find(), which has `key` and `value`, or None."""
         found = self._find_one(
-            self._query(prefix, where, sort, None, False, "", paths(fields), paths(without)))
+            self._query(prefix, where, sort, None, False, "", selected(fields), paths(without)))
         return None if found is None else Pair(*found)
 
     def explain(self, prefix: Key | Filter = "", where: Filter | None = None, *,
                 sort: Order | None = None, limit: int | None = None, skip: int = 0,
                 plan: str = "", collation: str = "") -> Explanation:
-        """Run find() to its end, and describe the plan."""
+        """Run find() to its end, and describe the plan and the types of the query's fields."""
         return Explanation(*self._explain(self._query(
-            prefix, where, sort, limit, False, "", (), (), skip, "", plan, collation)))
+            prefix, where, sort, limit, False, "", None, (), skip, "", plan, collation)))
 
     def count_where(self, prefix: Key | Filter = "", where: Filter | None = None) -> int:
         """Return the number of documents that match."""
         return self._count_where(self._query(prefix, where))
 
-    def count_by(self, prefix: Key, field: str,
-                 where: Filter | None = None) -> collections.Counter[Any]:
+    def count_by(self, prefix: Key, field: str, where: Filter | None = None, *,
+                 sort: Order | None = None, limit: int | None = None,
+                 skip: int = 0) -> collections.Counter[Any]:
         """Count the documents for each value of a field, or each element of its arrays.
 
         Documents without the field count under None. Inner lists and dicts become tuples.
+        `sort="-count", limit=10` gives the ten most common values.
         """
         counts: collections.Counter[Any] = collections.Counter()
-        for value, count in self._count_by(self._query(prefix, where), field):
+        query = self._results_query(prefix, where, sort, limit, skip)
+        for value, count in self._count_by(query, field):
             value = value if isinstance(value, str) else hashable(value)
             counts[value] = counts.get(value, 0) + count  # in Python, True is 1
         return counts
 
-    def distinct(self, prefix: Key, field: str, where: Filter | None = None) -> Cursor[Any]:
+    def distinct(self, prefix: Key, field: str, where: Filter | None = None, *,
+                 sort: Order | None = None, limit: int | None = None, skip: int = 0) -> Cursor[Any]:
         """Iterate over the different values of a field, in order."""
-        return self._distinct(self._query(prefix, where), field)
+        return self._distinct(self._results_query(prefix, where, sort, limit, skip), field)
 
     def group(self, prefix: Key | Filter = "", where: Filter | None = None, *,
               by: Fields | None = None, sum: Fields | None = None, avg: Fields | None = None,
-              min: Fields | None = None, max: Fields | None = None) -> Cursor[dict[str, Any]]:
-        """Iterate over one dict per group: the `by` fields, "count", "sum_FIELD" and so on."""
+              min: Fields | None = None, max: Fields | None = None, sort: Order | None = None,
+              limit: int | None = None, skip: int = 0) -> Cursor[dict[str, Any]]:
+        """Iterate over one dict per group: the `by` fields, "count", "sum_FIELD" and so on.
+
+        `sort` names such members, and `limit` and `skip` count groups.
+        """
         wanted = {SUM: sum, AVERAGE: avg, MINIMUM: min, MAXIMUM: max}
         aggregates = [(kind, path) for kind in wanted for path in paths(wanted[kind])]
-        return self._group(self._query(prefix, where), paths(by), ((COUNT, ""), *aggregates))
+        return self._group(self._results_query(prefix, where, sort, limit, skip), paths(by),
+                           ((COUNT, ""), *aggregates))
 
     def update_where(self, prefix: Key, where: Filter, update: str | Mapping[str, Any], *,
                      sort: Order | None = None, limit: int | None = None, upsert: bool = False,

@@ -9,7 +9,7 @@
 
 namespace ashlar::python {
 
-// Bounds the recursion in both directions.
+// Bounds the recursion in both directions. Release 0.6.0 stored values of this depth.
 inline constexpr int kMaximumJsonDepth = 1000;
 
 // How a handle converts values.
@@ -33,7 +33,7 @@ enum class Purpose : unsigned char { kValue, kFilter, kUpdate };
 // and `purpose`.
 //   TypeError             a value that JSON does not have, or a dict key that is not a str.
 //   InvalidArgumentError  NaN, an infinity, a surrogate pair, a cycle, or nesting beyond
-//                         kMaximumJsonDepth.
+//                         kMaximumDocumentDepth.
 //   TooLargeError         the text exceeds 1 GiB.
 void encode_json(PyObject* value, const Codec& codec, std::string* text,
                  Purpose purpose = Purpose::kValue);

@@ -1,6 +1,7 @@
 #include <charconv>
 #include <cmath>
 
+#include "ashlar/query.h"
 #include "json.h"
 
 namespace ashlar::python {
@@ -32,7 +33,8 @@ struct Field {
   Ref description() const { return call_function(describe_function, path().get()); }
 
   const Field* parent = nullptr;
-  int depth = 0;
+  int depth = 0;   // of the recursion, which includes substitutes
+  int levels = 0;  // of arrays and objects
   PyObject* name = nullptr;
   Py_ssize_t index = -1;
 };
@@ -56,11 +58,11 @@ class Encoder {
     } else if (flags & Py_TPFLAGS_LONG_SUBCLASS) {
       add_integer(value);
     } else if (flags & Py_TPFLAGS_DICT_SUBCLASS) {
-      add_object(value, deeper(field));
+      add_object(value, inside(field));
     } else if (flags & Py_TPFLAGS_LIST_SUBCLASS) {
-      add_array<PyList_GetItem>(value, deeper(field));
+      add_array<PyList_GetItem>(value, inside(field));
     } else if (flags & Py_TPFLAGS_TUPLE_SUBCLASS) {
-      add_array<PyTuple_GetItem>(value, deeper(field));
+      add_array<PyTuple_GetItem>(value, inside(field));
     } else if (PyFloat_Check(value)) {
       add_float(PyFloat_AsDouble(value), field);
     } else if (decimal_type_ != nullptr && PyObject_TypeCheck(value, decimal_type_)) {
@@ -78,10 +80,18 @@ class Encoder {
  private:
   Ref purpose() const { return Ref(PyLong_FromLong(std::to_underlying(purpose_))); }
 
-  static Field deeper(const Field& field) {
-    if (field.depth < kMaximumJsonDepth) return {&field, field.depth + 1};
+  [[noreturn]] static void refuse_depth() {
     fail("InvalidArgumentError", "the value contains itself, or is nested more than " +
-                                     std::to_string(kMaximumJsonDepth) + " deep");
+                                     std::to_string(kMaximumDocumentDepth) + " deep");
+  }
+  static Field deeper(const Field& field) {
+    if (field.depth == kMaximumJsonDepth) refuse_depth();
+    return {&field, field.depth + 1, field.levels};
+  }
+  static Field inside(const Field& container) {
+    Field part = deeper(container);
+    if (++part.levels > kMaximumDocumentDepth) refuse_depth();
+    return part;
   }
 
   // Elements are held while they are encoded: a hook or a dict subclass can run any code.

@@ -24,7 +24,7 @@ struct Query {
     options.limit = to_count(limit, "limit");
     options.upsert = upsert != 0;
     if (upsert_key != nullptr) options.upsert_key = to_string(upsert_key);
-    if (fields != nullptr) options.fields = to_strings(fields);
+    if (fields != nullptr && fields != Py_None) options.fields = to_strings(fields);
     if (without != nullptr) options.without = to_strings(without);
     if (skip != Py_None) options.skip = to_count(skip, "skip");
     if (after != nullptr) options.after = to_string(after);

@@ -109,7 +109,7 @@ def with_asyncio(*arguments):
 
 
 def listed(fields):
-    return ", ".join(f"{name[1:]} desc" if name[0] == "-" else name for name in fields)
+    return ", ".join(fields)
 
 
 def query_words(a):

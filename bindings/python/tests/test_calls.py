@@ -27,11 +27,11 @@ WITHOUT_CASES = {"get_collection"}
 
 
 def is_excused(language, case):
-    """lacking.json names "CALL", "CALL ARGUMENT" or "CALL ARGUMENT=ELEMENT"."""
+    """lacking.json names "CALL", "CALL ARGUMENT", "CALL ARGUMENT=ELEMENT" or "CALL ARGUMENT=[]"."""
     call, given = case["call"], case["arguments"]
     names = {call, *(f"{call} {name}" for name in given),
              *(f"{call} {name}={each}" for name, value in given.items()
-               if isinstance(value, list) for each in value)}
+               if isinstance(value, list) for each in value or ["[]"])}
     return not names.isdisjoint(LACKING.get(language, ()))
 
 

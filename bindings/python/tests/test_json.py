@@ -117,8 +117,13 @@ def test_what_json_cannot_hold_is_refused(db):
 
 
 def test_nesting_is_limited(db):
-    db.raw["k"] = text = b"[" * 1000 + b"]" * 1000
+    db.raw["k"] = b"[" * 1000 + b"]" * 1000
+    assert len(db["k"]) == 1  # as release 0.6.0 could store it
+    with pytest.raises(ashlar.TooLargeError, match="'k'.*nested"):
+        db.count_where("k")
+    db.raw["k"] = text = b"[" * 256 + b"]" * 256
     db["k"] = deepest = db["k"]
+    assert db.count_where("k") == 1
     assert db.raw["k"] == text
     with pytest.raises(ashlar.InvalidArgumentError, match="nested"):
         db["k"] = [deepest]

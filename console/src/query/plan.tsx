@@ -26,6 +26,30 @@ function rowsOf(step: Step, depth: number, totalUs: number): ComponentChildren[]
   return [row, ...step.steps.flatMap((child) => rowsOf(child, depth + 1, totalUs))];
 }
 
+/** Shows a misspelt field, or a value of another type than the documents have. */
+function FieldTable({ plan }: { plan: Plan }) {
+  if (!plan.fields) return null;
+  const documents = plural(plan.documents_examined ?? 0, "document");
+  return (
+    <Table
+      label="Fields"
+      columns={[
+        "Field",
+        `Of ${documents} ${plan.documents_sampled ? "sampled" : "examined"}`,
+        "Types",
+      ]}
+      numeric={[1]}
+      rows={Object.entries(plan.fields).map(([name, field]) => [
+        <Stored value={name} />,
+        field.documents ? count(field.documents) : <Badge tone="warn">none</Badge>,
+        Object.entries(field.types)
+          .map(([type, number]) => `${count(number)} ${type}`)
+          .join(", "),
+      ])}
+    />
+  );
+}
+
 export function PlanTable({ whole }: { whole: Plan }) {
   const [chosen, choose] = useState(0);
   const shards = whole.shards ?? [];
@@ -60,6 +84,7 @@ export function PlanTable({ whole }: { whole: Plan }) {
         numeric={[1, 2, 3, 4, 5]}
         rows={rowsOf(plan.root, 0, plan.root.time_us)}
       />
+      <FieldTable plan={whole} />
     </>
   );
 }

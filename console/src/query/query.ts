@@ -132,6 +132,10 @@ export interface Plan {
   documents_read: number;
   time_us: number;
   root: Step;
+  /** These three are absent if the filter and sort have no fields. */
+  documents_examined?: number;
+  documents_sampled?: number;
+  fields?: Record<string, { documents: number; types: Record<string, number> }>;
   shards?: (Plan & { shard: number })[];
 }
 

@@ -27,7 +27,7 @@ Result<KeysBySlot> choose_keys(const ClusterView& view, const Call& call,
   const QueryOptions& options = query.query;
   const uint64_t count = rows_to_read(options.skip, options.limit);
   QueryRows rows(&view, &call,
-                 {with_arguments({}, call.args),
+                 {command_for_shards(call, options),
                   slots_of_prefix(query.prefix),
                   {},
                   count,
@@ -126,7 +126,7 @@ Status forward(const ClusterView& view, const Call& call, int slot, const Words&
 
 Status update(const ClusterView& view, Call& call) {
   ASHLAR_TRY_ASSIGN(const steps::Query query, steps::parse_query(call.args));
-  Words words = with_arguments({}, call.args);
+  Words words = command_for_shards(call, query.query);
   if (const SlotRange slots = slots_of_prefix(query.prefix); slots.size() == 1)
     return forward(view, call, slots.first, words);
   ASHLAR_TRY_ASSIGN(const JsonUpdate changes, steps::parse_query_update(call, query));
@@ -149,7 +149,7 @@ Status update(const ClusterView& view, Call& call) {
 Status erase(const ClusterView& view, Call& call) {
   ASHLAR_TRY_ASSIGN(const steps::Query query, steps::parse_query(call.args));
   if (const SlotRange slots = slots_of_prefix(query.prefix); slots.size() == 1) {
-    return forward(view, call, slots.first, with_arguments({}, call.args));
+    return forward(view, call, slots.first, command_for_shards(call, query.query));
   }
   ASHLAR_TRY_ASSIGN(const int64_t changed, change_matches(view, call, query, 0));
   call.reply.integer(changed);

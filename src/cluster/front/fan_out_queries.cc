@@ -30,7 +30,7 @@ Status reply_entries(const ClusterView& view, const Call& call, const steps::Que
   const QueryOptions& options = query.query;
   uint64_t skip = options.after.empty() ? options.skip : 0;
   QueryRows rows(&view, &call,
-                 {with_arguments({}, call.args), slots, options.after,
+                 {command_for_shards(call, options), slots, options.after,
                   rows_to_read(skip, rows_to_take(call, query)), !options.sort.empty(),
                   !options.collation.empty()});
   ASHLAR_TRY(rows.start());
@@ -133,7 +133,7 @@ Status distinct(const ClusterView& view, Call& call) {
 // Of two equal clauses the later one counts.
 Result<std::vector<FanOut::Answer>> read_unskipped(const ClusterView& view, const Call& call,
                                                    const steps::Query& query) {
-  Words words = with_arguments({}, call.args);
+  Words words = command_for_shards(call, query.query);
   if (query.query.skip != 0) {
     words.insert(words.end(), {"SKIP", "0", "LIMIT",
                                std::to_string(rows_to_read(query.query.skip, query.query.limit))});
@@ -154,33 +154,40 @@ Status count(const ClusterView& view, Call& call) {
   return {};
 }
 
-uint64_t sum_of_members(const JsonValue::Array& objects, std::string_view name) {
-  uint64_t sum = 0;
-  for (const JsonValue& object : objects) {
-    const JsonValue* const member = object.find(name);
-    if (member != nullptr && member->kind() == JsonValue::Kind::kInt)
-      sum += static_cast<uint64_t>(member->as_int());
+// Adds the numbers of `part` to those of `sum`, in objects too. Members that `sum` lacks are
+// copied. Recursion is bounded by kMaximumJsonDepth.
+void add_counts(const JsonValue& part, JsonValue* sum) {  // NOLINT(misc-no-recursion)
+  if (part.kind() == JsonValue::Kind::kInt && sum->kind() == JsonValue::Kind::kInt)
+    *sum = JsonValue::unsigned_integer(static_cast<uint64_t>(sum->as_int()) +
+                                       static_cast<uint64_t>(part.as_int()));
+  if (!part.is_object() || !sum->is_object()) return;
+  for (const auto& [name, value] : part.as_object()) {
+    if (JsonValue* const known = sum->find(name)) {
+      add_counts(value, known);
+    } else {
+      sum->as_object().push_back({name, value});
+    }
   }
-  return sum;
 }
 
 // The first shard's explanation with the totals of all, and each shard's own under "shards".
 Result<std::string> join_explanations(const std::vector<FanOut::Answer>& answers,
                                       const QueryOptions& options) {
   JsonValue::Array shards;
-  JsonValue whole;
+  JsonValue whole = JsonValue::object();
   for (const FanOut::Answer& answer : answers) {
     ASHLAR_TRY_ASSIGN(JsonValue shard, parse_json(answer.reply.text));
     if (!shard.is_object()) return unexpected_reply();
-    if (shards.empty()) whole = shard;
+    add_counts(shard, &whole);
     shard.as_object().push_back({"shard", JsonValue::unsigned_integer(answer.group)});
     shards.push_back(std::move(shard));
   }
-  for (auto& [name, value] : whole.as_object()) {
-    if (value.kind() != JsonValue::Kind::kInt) continue;
-    const uint64_t sum = sum_of_members(shards, name);
-    value = JsonValue::unsigned_integer(name == "rows" ? after_skip_and_limit(sum, options) : sum);
-  }
+  JsonValue* const rows = whole.find("rows");
+  if (rows == nullptr || rows->kind() != JsonValue::Kind::kInt) return unexpected_reply();
+  *rows = JsonValue::unsigned_integer(
+      after_skip_and_limit(static_cast<uint64_t>(rows->as_int()), options));
+  // The shards' plans may differ, so their steps have no sum.
+  if (const JsonValue* const root = shards.front().find("root")) *whole.find("root") = *root;
   whole.as_object().push_back({"shards", JsonValue::array(std::move(shards))});
   return to_json(whole);
 }

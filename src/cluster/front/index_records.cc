@@ -4,6 +4,7 @@
 
 #include "base/key_prefix.h"
 #include "cluster/front/fan_out.h"
+#include "filter/path_text.h"
 #include "index/index_definition.h"
 #include "server/run/client.h"
 
@@ -33,6 +34,7 @@ Result<IndexInfo> parse_index(const redis::ReplyValue& map) {
     index.options.fields.emplace_back(field.items[0].text).descending =
         field.items[1].text == "desc";
   }
+  quote_signs(&index.options.fields);
   index.options.unique = item("unique").number != 0;
   index.options.sparse = item("sparse").number != 0;
   index.options.where = item("where").text;
@@ -58,6 +60,7 @@ Result<IndexRecord> IndexRecord::decode(std::string_view bytes) {
   if (!in.ok() || action > static_cast<uint8_t>(Action::kDrop))
     return Status::corruption("a malformed record of an index");
   ASHLAR_TRY_ASSIGN(IndexDefinition definition, IndexDefinition::parse(0, in.bytes(in.left())));
+  quote_signs(&definition.options.fields);
   return IndexRecord{stamp,
                      static_cast<Action>(action),
                      is_done,

@@ -111,6 +111,10 @@ std::string describe_order(const Plan& plan, const PlanNode& step) {
 
 Status document_rows(const Call& call, steps::Query& query, BatchWriter& batch) {
   ASHLAR_TRY_ASSIGN(QuerySpec spec, QuerySpec::make(query.prefix, query.filter, query.query));
+  // A coordinator of release 0.6.0 would merge these rows with those of shards that misread the
+  // sort.
+  if (lacks_sort_guard(query.query))
+    return redis::command_error("ERR this sort needs Ashlar 0.7.0 on every node");
   // The coordinator's plan fixes only the order, so unlike the user's it may fall back.
   if (!call.args[5].empty()) spec.forced_plan = call.args[5];
   spec.skip = 0;

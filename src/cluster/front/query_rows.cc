@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "query/query_spec.h"
 #include "query/resume_token.h"
 
 namespace ashlar::cluster {
@@ -109,6 +110,12 @@ Result<std::vector<QueryRows::Batch>> QueryRows::fetch_next(const std::vector<Ba
 Result<std::optional<QueryRows::Row>> QueryRows::peek() {
   ASHLAR_TRY_ASSIGN(const Batch* const first, rows_.peek());
   return first == nullptr ? std::nullopt : std::optional(first->row(first->next));
+}
+
+Words command_for_shards(const redis::Call& call, const QueryOptions& options) {
+  Words words = with_arguments({}, call.args);
+  if (lacks_sort_guard(options)) words.insert(words.end(), {"SORTBY", std::string(kSortGuard)});
+  return words;
 }
 
 uint64_t rows_to_read(uint64_t skip, uint64_t limit) {

@@ -86,6 +86,9 @@ class QueryRows {
   RowMerger<Batch> rows_;
 };
 
+// The call's query as its shards get it, with kSortGuard if it needs that.
+Words command_for_shards(const redis::Call& call, const QueryOptions& options);
+
 // skip + limit, within the range of a command's integers.
 uint64_t rows_to_read(uint64_t skip, uint64_t limit);
 

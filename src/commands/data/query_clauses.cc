@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "commands/core/errors.h"
 #include "filter/collation.h"
+#include "filter/path_text.h"
 #include "resp/numbers.h"
 
 namespace ashlar::redis::query_commands {
@@ -42,6 +43,7 @@ class ClauseParser {
     }
     if (clauses_.wants_document && clauses_.query.limit != 1)
       return usage_error(syntax_, "RETURNING needs LIMIT 1");
+    ASHLAR_TRY_ASSIGN(clauses_.index.fields, read_signs(std::move(clauses_.index.fields)));
     clauses_.index.collation = locale_of_collation(clauses_.index.collation);
     return std::move(clauses_);
   }
