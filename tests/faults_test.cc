@@ -515,7 +515,15 @@ TEST_P(DamagedFile, AFlippedBitIsNeverAWrongAnswer) {
     bytes[at] = static_cast<char>(bytes[at] ^ (1 << bit));
     fresh_copy();
     write_file_bytes(in_copy(name), bytes);
-    const Examination seen = look();
+    Options options = sample_options(GetParam());
+    std::atomic<bool> has_dropped = false;
+    options.logger = [&](LogLevel, std::string_view message) {
+      if (message.contains("on are dropped")) has_dropped = true;
+    };
+    const Examination seen = examine(copy(), expected_, options);
+    // In a copy, a flip that only zeros follow in its sector looks like a torn write.
+    const bool may_be_tear = bytes.find_first_not_of('\0', at + 1) > (at | 511U);
+    if (name.ends_with(".log") && may_be_tear && has_dropped) continue;
     ASSERT_EQ(seen.wrong, "");
     if (name.ends_with(".table")) {
       ASSERT_TRUE(!seen.status.ok() || seen.verify_found);

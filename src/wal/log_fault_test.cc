@@ -398,12 +398,8 @@ TEST_F(LogFaultTest, ATornTailEndsTheLogAtEveryByte) {  // [LOG-5]
 TEST_F(LogFaultTest, EveryFlippedBitIsDamageOrTheEndButNeverWrongData) {  // [LOG-5]
   std::vector<uint64_t> used;     // file offset behind the frames of each group
   std::vector<uint64_t> borders;  // behind its padding
-  uint64_t last_commit = 0;       // file offset
   for (int group = 0; group < 3; ++group) {
-    for (int i = 0; i < 3; ++i) {
-      last_commit = kLogBlockBytes + log_.end();
-      append(60);
-    }
+    for (int i = 0; i < 3; ++i) append(60);
     used.push_back(kLogBlockBytes + log_.end());
     ASSERT_TRUE(log_.sync().ok());
     borders.push_back(kLogBlockBytes + log_.writer().end());
@@ -418,16 +414,12 @@ TEST_F(LogFaultTest, EveryFlippedBitIsDamageOrTheEndButNeverWrongData) {  // [LO
     const uint64_t bit = byte * 8 + byte % 8;
     ASSERT_TRUE(sim_.flip_bit(log_.segment(1), bit).ok());
     const Result<LogEnd> end = log_.replay();
-    if (in_header || (covered && byte < last_commit)) {
+    if (in_header || (covered && byte < used[2])) {
       ASSERT_TRUE(end.status().is(StatusCode::kCorruption)) << byte;
       ASSERT_NE(end.status().message().find("000001.log"), std::string::npos);
     } else {
       ASSERT_TRUE(end.ok()) << byte << end.status().to_string();
-      const std::size_t found = log_.replayed().size();
-      ASSERT_EQ(log_.replayed(), sequences(found)) << byte;
-      const bool in_last_commits = group == 2 && byte >= kLogBlockBytes && byte < used[2];
-      ASSERT_EQ(found < 9, in_last_commits) << byte;
-      ASSERT_GE(found, 8u) << byte;
+      ASSERT_EQ(log_.replayed(), sequences(9)) << byte;
     }
     ASSERT_TRUE(sim_.flip_bit(log_.segment(1), bit).ok());
   }

@@ -4,18 +4,20 @@
 #include <memory>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include "base/checksum.h"
+#include "base/operation.h"
 #include "base/try.h"
 #include "wal/generation.h"
 
 namespace ashlar {
 namespace {
 
+constexpr std::size_t kFrameLengthOffset = 4;
 constexpr std::size_t kFrameKindOffset = 8;
 constexpr uint64_t kTailPieceBytes = 16 << 10;  // fits into the smallest ring
 constexpr uint64_t kTornSectorBytes = 512;
-// Each bit is tried, so the time grows with the square of this.
-constexpr std::size_t kLongestBitSearch = 16 << 10;
 
 // Filters candidates before their checksums are computed.
 bool may_follow(const FrameHeader& header, uint64_t position, const LogBreak& at) {
@@ -76,26 +78,65 @@ class FlippedSource final : public FrameSource {
   std::string bytes_;
 };
 
+// The bit whose flip explains why `bytes`, which end in their CRC32C, do not verify. A CRC is
+// linear: a flip changes it by a remainder that depends only on the bit's distance from the end.
+std::optional<uint64_t> locate_flipped_bit(std::string_view bytes) {
+  constexpr uint32_t kReflectedPolynomial = 0x82f63b78;
+  const std::size_t covered = bytes.size() - sizeof(uint32_t);
+  const uint32_t change = crc32c(bytes.substr(0, covered)) ^ load<uint32_t>(&bytes[covered]);
+  uint32_t remainder = uint32_t{1} << 31U;
+  for (uint64_t bit = 8 * bytes.size(); bit-- > 0;) {
+    if (remainder == change) return bit;
+    remainder = (remainder >> 1U) ^ ((remainder & 1U) != 0 ? kReflectedPolynomial : 0);
+  }
+  return std::nullopt;
+}
+
+// The bits of a frame that are worth flipping. The first operation that does not verify has the
+// damage, unless the header has. Its checksum points to the bit, unless that is in its structure.
+std::vector<uint64_t> suspect_bits(std::string_view frame) {
+  constexpr std::size_t kCodeOffset = 8, kLengthBytes = 4, kExpiryBytes = 8;
+  std::vector<uint64_t> bits;
+  const auto add_bytes = [&](uint64_t from, uint64_t count) {
+    for (uint64_t bit = 8 * from; bit < 8 * std::min(from + count, frame.size()); ++bit)
+      bits.push_back(bit);
+  };
+  add_bytes(0, kFrameHeaderBytes);
+  std::size_t start = kFrameHeaderBytes, length = 0;
+  while (decode_operation(frame.substr(start), &length).ok()) start += length;
+  if (start + kCodeOffset >= frame.size()) return bits;
+  add_bytes(start + kCodeOffset, 1 + kLengthBytes);
+  ByteReader in(frame.substr(start + kCodeOffset + 1));
+  in.prefixed();  // the key
+  if (in.ok()) add_bytes(frame.size() - in.left(), kExpiryBytes + kLengthBytes);
+  if (decode_operation(frame.substr(start), &length, /*verify=*/false).ok()) {
+    if (const auto bit = locate_flipped_bit(frame.substr(start, length)))
+      bits.push_back(8 * start + *bit);
+  }
+  return bits;
+}
+
 // The position of the byte in which one flipped bit makes the frame at the break verify.
 Result<std::optional<uint64_t>> find_flipped_bit(FrameSource& source, const LogBreak& at) {
   ASHLAR_TRY_ASSIGN(const std::string_view front, source.read(at.position, kFrameHeaderBytes));
   const std::optional<FrameHeader> header = decode_frame_header(front);
-  const bool is_new = header && header->kind == FrameKind::kCommit &&
-                      may_follow(*header, at.position, at) && header->length <= kLongestBitSearch;
+  const bool is_new =
+      header && header->kind == FrameKind::kCommit && may_follow(*header, at.position, at);
   const uint64_t bytes = is_new ? header->length : kFrameHeaderBytes;
-  ASHLAR_TRY_ASSIGN(const std::string_view whole, source.read(at.position, bytes));
+  ASHLAR_TRY_ASSIGN(std::string_view whole, source.read(at.position, bytes));
+  // The flip may be in the length, which then leads beyond the file.
+  if (whole.empty()) {
+    ASHLAR_TRY_ASSIGN(whole, source.read(at.position, kFrameHeaderBytes));
+  }
   if (whole.find_first_not_of('\0') == std::string_view::npos) return std::optional<uint64_t>();
-  // Operations that end in one repeated byte, where their last checksum belongs, were never
-  // completed.
-  const std::size_t used = whole.find_last_not_of(whole.back()) + 1;
-  const uint64_t searched = used + sizeof(uint32_t) <= bytes ? kFrameHeaderBytes : bytes;
+  const std::vector<uint64_t> suspects = suspect_bits(whole);
   // A live writer may have completed the frame since the break was found.
   VerifiedFrame frame;
   ASHLAR_TRY_ASSIGN(const bool is_intact, read_frame_into(&frame, source, at.generation,
                                                           at.position, at.position + bytes));
   if (is_intact) return std::optional<uint64_t>();
   FlippedSource flipped(source, at.position);
-  for (uint64_t bit = 0; bit < 8 * searched; ++bit) {
+  for (const uint64_t bit : suspects) {
     flipped.choose_bit(bit);
     // Spares reading the operations of a frame from an earlier lap of the ring.
     ASHLAR_TRY_ASSIGN(const std::string_view tried, flipped.read(at.position, kFrameHeaderBytes));
@@ -124,6 +165,21 @@ Result<bool> has_flip_and_no_tear(FrameSource& source, const LogBreak& at) {
   const uint64_t left = kTornSectorBytes - 1 - *byte % kTornSectorBytes;
   ASHLAR_TRY_ASSIGN(const std::string_view rest, source.read(*byte + 1, left));
   return rest.find_first_not_of('\0') != std::string_view::npos;
+}
+
+// Whether the padding of a sync shows that the frame at the break was written to its end. Its
+// length may have a flipped bit.
+Result<bool> is_padded(FrameSource& source, const LogBreak& at) {
+  ASHLAR_TRY_ASSIGN(const std::string_view front, source.read(at.position, kFrameHeaderBytes));
+  if (front.empty()) return false;
+  const auto length = load<uint32_t>(&front[kFrameLengthOffset]);
+  for (unsigned bit = 0; bit <= 32; ++bit) {
+    const uint32_t tried = length ^ static_cast<uint32_t>(uint64_t{1} << bit);
+    ASHLAR_TRY_ASSIGN(const std::optional<VerifiedFrame> next,
+                      read_frame(source, at.generation, at.position + tried, UINT64_MAX));
+    if (next && next->header.kind != FrameKind::kCommit) return true;
+  }
+  return false;
 }
 
 // A file that may hold the frame at the break.
@@ -158,6 +214,14 @@ Result<std::optional<DroppedCommits>> examine_file(const TailFile& file, const L
   if (!begun || may_have_writer) {
     ASHLAR_TRY_ASSIGN(const std::optional<uint64_t> flipped, find_flipped_bit(file.source, at));
     if (!flipped) return std::optional<DroppedCommits>();
+  }
+  ASHLAR_TRY_ASSIGN(const bool padded, is_padded(file.source, at));
+  if (padded && continuity != Continuity::kNone) {
+    ASHLAR_TRY_ASSIGN(const bool is_damage, has_flip_and_no_tear(file.source, at));
+    if (is_damage) {
+      return Status::corruption(file.path + ": offset " + std::to_string(file.offset) +
+                                ": the last commit has a flipped bit; repair saves the others");
+    }
   }
   dropped.reason = "the last frame is incomplete or damaged";
   return std::optional(std::move(dropped));

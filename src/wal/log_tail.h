@@ -48,7 +48,8 @@ struct DroppedCommits {
 //
 // [LOG-16] Frames are written in order. A later commit therefore proves damage if no write can have
 //          been lost since (Continuity::kSameCache), or, during the same boot, if the frame differs
-//          from a valid one by a single bit. The result is then kCorruption.
+//          from a valid one by a single bit; for that, the padding of a sync counts too. The
+//          result is then kCorruption.
 Result<std::optional<DroppedCommits>> examine_log_tail(Env& env, const std::string& folder,
                                                        SegmentSource& segment, RingSource* ring,
                                                        const LogBreak& at, bool may_have_writer);

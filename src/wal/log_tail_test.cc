@@ -126,6 +126,37 @@ TEST_F(LogTail, InACopyAFlippedBitIsCorruptionButAMissingSectorIsNot) {
   EXPECT_GT(dropped.intact, 0u);
 }
 
+// Neither case has a later frame that shows the commit as durable.
+TEST_F(LogTail, InACopyAFlippedBitOfASyncedCommitIsCorruptionAtAnySizeAndInTheLastOne) {
+  write(20);
+  std::vector<LogRange> frames;
+  for (const std::size_t value_bytes : {20'000, 300}) {
+    const uint64_t start = log_.end();
+    ASSERT_TRUE(log_.append(value_bytes).ok());
+    frames.push_back({start, log_.end()});
+  }
+  ASSERT_TRUE(log_.sync().ok());
+  sim_.remount();
+  ASSERT_TRUE(sim_.overwrite(kRing, 0, std::string(kRingBytes, '\0')).ok());
+  const auto replay_with_flip = [&](uint64_t bit) {
+    EXPECT_TRUE(sim_.flip_bit(log_.segment(1), 8 * kLogBlockBytes + bit).ok());
+    Result<LogEnd> end = log_.replay();
+    EXPECT_TRUE(sim_.flip_bit(log_.segment(1), 8 * kLogBlockBytes + bit).ok());
+    return end;
+  };
+  const std::string bytes = read_file(sim_, log_.segment(1)).value().substr(kLogBlockBytes);
+  for (const auto& [start, end] : frames) {
+    for (uint64_t bit = 8 * start; bit < 8 * end; bit += bit < 8 * (start + 64) ? 1 : 61) {
+      const bool may_be_tear = bytes.find_first_not_of('\0', bit / 8 + 1) > (bit / 8 | 511U);
+      const Result<LogEnd> replayed = replay_with_flip(bit);
+      const bool hit_padding = replayed.ok() && replayed->last_sequence == kCommits + 2;
+      ASSERT_TRUE(replayed.ok() ? hit_padding || (may_be_tear && replayed->dropped.has_value())
+                                : replayed.status().is(StatusCode::kCorruption))
+          << bit / 8 - start << " of " << end - start;
+    }
+  }
+}
+
 TEST_F(LogTail, AnIncompleteLastCommitIsReportedOnlyWithoutAWriter) {
   write(200);
   ASSERT_TRUE(sim_.overwrite(kRing, starts_.back() - 100, std::string(100, '\0')).ok());
