@@ -185,16 +185,76 @@ TEST_F(HostFolder, InAFolderOfRootsNewFilesTakeTheDatabasesOwner) {
   }
 }
 
-TEST_F(HostFolder, ModesFollowTheUmask) {
-  for (const mode_t mask : {0002U, 0027U, 0077U}) {
-    std::filesystem::remove_all(path_);
-    const mode_t before = umask(mask);
-    EXPECT_OK(open_with_key()->flush());
-    umask(before);
-    EXPECT_EQ(static_cast<mode_t>(std::filesystem::status(path_).permissions()), 0777 & ~mask);
-    for (const auto& entry : std::filesystem::directory_iterator(path_)) {
-      EXPECT_EQ(static_cast<mode_t>(entry.status().permissions()), 0666 & ~mask) << entry.path();
+mode_t mode_of(const std::filesystem::path& path) {
+  return static_cast<mode_t>(std::filesystem::status(path).permissions());
+}
+
+void expect_modes(const std::filesystem::path& folder, mode_t of_folder, mode_t of_files) {
+  EXPECT_EQ(mode_of(folder), of_folder) << folder;
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(folder)) {
+    if (!entry.is_directory()) {
+      EXPECT_EQ(mode_of(entry), of_files) << entry.path();
     }
+  }
+}
+
+class HostFolderModes : public HostFolder {
+ protected:
+  ~HostFolderModes() override { umask(before_); }
+
+ private:
+  const mode_t before_ = umask(0022);
+};
+
+TEST_F(HostFolderModes, FollowTheUmaskAndGiveOthersNothing) {
+  for (const mode_t mask : {0002U, 0022U, 0027U, 0077U}) {
+    std::filesystem::remove_all(path_);
+    umask(mask);
+    EXPECT_OK(open_with_key()->flush());
+    expect_modes(path_, 0770 & ~mask, 0660 & ~mask);
+  }
+}
+
+TEST_F(HostFolderModes, AnExistingFolderKeepsItsOwn) {
+  for (const mode_t mode : {0755U, 02775U}) {
+    std::filesystem::remove_all(path_);
+    std::filesystem::create_directory(path_);
+    ASSERT_EQ(chmod(path_.c_str(), mode), 0);
+    EXPECT_OK(open_with_key()->flush());
+    expect_modes(path_, mode, 0640);
+  }
+}
+
+TEST_F(HostFolderModes, APublicDatabaseStaysPublicButItsCopiesAreNot) {
+  open_with_key();
+  ASSERT_EQ(chmod(path_.c_str(), 0755), 0);
+  for (const auto& entry : std::filesystem::directory_iterator(path_))
+    ASSERT_EQ(chmod(entry.path().c_str(), 0644), 0);
+  auto database = open_with_key();
+  ASSERT_OK(database->flush());
+  ASSERT_OK(database->backup(folder_ / "backups"));
+  ASSERT_OK(database->checkpoint(folder_ / "checkpoint"));
+  database.reset();
+  ASSERT_OK(restore_backup(folder_ / "backups", folder_ / "restored"));
+  RepairReport report;
+  ASSERT_OK(repair(path_, folder_ / "repaired", {}, &report));
+  expect_modes(path_, 0755, 0644);
+  for (const char* copy : {"backups", "restored", "repaired"})
+    expect_modes(folder_ / copy, 0750, 0640);
+  EXPECT_EQ(mode_of(folder_ / "checkpoint"), 0750U);  // its tables are links to the original's
+}
+
+TEST_F(HostFolderModes, ACopyInAGroupsFolderIsForThatGroup) {
+  if (geteuid() != 0) GTEST_SKIP() << "needs another group";
+  constexpr gid_t kGroup = 4321;
+  const auto database = open_with_key();
+  for (const auto& [name, mode] : {std::pair("team", 02775U), std::pair("public", 0755U)}) {
+    const std::string place = folder_ / name;
+    std::filesystem::create_directory(place);
+    ASSERT_EQ(chown(place.c_str(), 0, kGroup), 0);
+    ASSERT_EQ(chmod(place.c_str(), mode), 0);
+    ASSERT_OK(database->checkpoint(place + "/copy"));
+    EXPECT_EQ(mode_of(place + "/copy") & 0777, mode == 0755 ? 0700U : 0750U);
   }
 }
 

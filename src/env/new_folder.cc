@@ -120,7 +120,7 @@ Status NewFolder::discard() {
 
 Status NewFolder::publish() {
   options_.privacy.apply_to_entries(partial_);
-  if (in_place_) options_.privacy.apply(path_);
+  if (in_place_) options_.privacy.apply_to_existing(path_);
   if (in_place_) return move_files_up();
   ASHLAR_TRY(env_.sync_folder(partial_));
   ASHLAR_TRY(env_.rename(partial_, path_));

@@ -21,6 +21,8 @@ class Privacy {
   // Takes the permissions of those users from a file or folder, and grants none. It does nothing
   // where the file system has no permissions, or the process does not own the file.
   void apply(const std::string& path) const;
+  // Leaves a group's folder as it is.
+  void apply_to_existing(const std::string& folder) const;
   void apply_to_entries(const std::string& folder) const;
   // Creates a folder, and applies this unless the folder was there.
   Status create_folder(Env& env, const std::string& path) const;

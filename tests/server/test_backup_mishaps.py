@@ -375,9 +375,9 @@ def open_to_others(folder):
 
 def test_copies_are_as_private_as_the_database(follow, request):
     request.addfinalizer(lambda umask=os.umask(0o22): os.umask(umask))
-    back_up(1, folder="public")
-    restore("public", "new")
-    assert stat.S_IMODE(os.stat("public").st_mode) == stat.S_IMODE(os.stat("new").st_mode) == 0o755
+    back_up(1, folder="usual")
+    restore("usual", "new")
+    assert stat.S_IMODE(os.stat("usual").st_mode) == stat.S_IMODE(os.stat("new").st_mode) == 0o750
     os.chmod("db", 0o700)
     follower = follow("db", "--follow", "--after", f"{UPLOAD} bucket").catch_up()
     ashlar("--log-archive", "archive", "db", "set", "n", 2)

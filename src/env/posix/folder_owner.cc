@@ -42,8 +42,13 @@ void inherit_owner(int descriptor, const std::string& path) {
 void copy_permissions(int from, int to) {
   struct stat model{};
   struct stat created{};
-  if (fstat(from, &model) != 0 || fstat(to, &created) != 0 || model.st_gid != created.st_gid)
+  if (fstat(from, &model) != 0 || fstat(to, &created) != 0) return;
+  if (model.st_gid != created.st_gid) {
+    mode_t others = model.st_mode & (S_IROTH | S_IWOTH);
+    if (S_ISDIR(created.st_mode)) others |= (others & S_IROTH) >> 2U;
+    if (others != 0) fchmod(to, (created.st_mode & 07777) | others);
     return;
+  }
   // With an ACL, the group's bits of a mode are only a mask, so the mode alone could grant too
   // much.
   constexpr char kAttribute[] = "system.posix_acl_access";
@@ -61,7 +66,10 @@ void inherit_folder_owner(int descriptor, const std::string& path) {
   inherit_owner(descriptor, path);
   constexpr std::string_view kModel = "/CURRENT";
   std::array<char, PATH_MAX + kModel.size() + 1> name{};
-  kModel.copy(&name[parent_folder(path).copy(name.data(), PATH_MAX)], kModel.size());
+  std::string_view folder = parent_folder(path);
+  // A replica's next files replace those of the folder above.
+  if (folder.ends_with("/.incoming")) folder = parent_folder(folder);
+  kModel.copy(&name[folder.copy(name.data(), PATH_MAX)], kModel.size());
   const int model = open(name.data(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
   if (model < 0) return;
   copy_permissions(model, descriptor);

@@ -12,8 +12,8 @@ namespace ashlar {
 // umask.
 void inherit_folder_owner(int descriptor, const std::string& path);
 
-// Copies the mode and ACL of a file, if both descriptors have the same group. The owner keeps
-// access, and a folder can be searched by those who may read it.
+// Copies the mode and ACL of a file, or only the rights of other users if the descriptors have
+// different groups. The owner keeps access, and a folder can be searched by those who may read it.
 void copy_permissions(int from, int to);
 
 }  // namespace ashlar

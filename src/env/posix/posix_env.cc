@@ -151,7 +151,7 @@ Result<std::vector<DirectoryEntry>> PosixEnv::list(const std::string& folder) {
 }
 
 Status PosixEnv::create_folder(const std::string& path) {
-  if (mkdir(path.c_str(), 0777) == 0) {
+  if (mkdir(path.c_str(), 0770) == 0) {
     const auto created = open_descriptor(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW);
     if (created.ok()) inherit_folder_owner(created->get(), path);
     return {};

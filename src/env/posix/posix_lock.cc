@@ -84,7 +84,7 @@ Status lock_descriptor(int descriptor, const std::string& path);
 void relock(int descriptor, HeldLock* held) {
   struct stat state{};
   if (fstat(descriptor, &state) != 0) return;
-  const Descriptor named(open(held->path.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0666));
+  const Descriptor named(open(held->path.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0660));
   const Status locked = lock_descriptor(named.get(), held->path);
   // Another process is opening the database, or has done so since the last look.
   if (locked.is(StatusCode::kBusy) || held->state() == LockState::kLost) return held->end_claim();

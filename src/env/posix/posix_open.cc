@@ -16,7 +16,7 @@ namespace {
 int open_uninterrupted(const std::string& path, int flags) {
   int descriptor = -1;
   do {
-    descriptor = open(path.c_str(), flags | O_CLOEXEC, 0666);
+    descriptor = open(path.c_str(), flags | O_CLOEXEC, 0660);
   } while (descriptor < 0 && errno == EINTR);
   return descriptor;
 }

@@ -24,7 +24,7 @@ class Descriptor {
   int number_;  // -1: none
 };
 
-// As open(2), with O_CLOEXEC and mode 0666, but never 0, 1 or 2: in a program that was started
+// As open(2), with O_CLOEXEC and mode 0660, but never 0, 1 or 2: in a program that was started
 // without standard streams, or has closed them, these are free, and whatever it prints would go
 // into the file. If no descriptor is left, files that are read now and then give theirs
 // (env/posix/descriptor_place.h). Errors of posix_error().

@@ -15,6 +15,14 @@ namespace {
 constexpr std::array<std::pair<unsigned, const char*>, 2> kPrivacyRecords{
     {{S_IRWXG, "HIDDEN-FROM-GROUP"}, {S_IRWXO, "HIDDEN-FROM-OTHERS"}}};
 
+// Whether the folder is set up for its group: it has the setgid bit, or gives that group more than
+// it gives everyone.
+bool is_for_group(const std::string& folder) {
+  struct stat state{};
+  if (::stat(folder.c_str(), &state) != 0 || !S_ISDIR(state.st_mode)) return false;
+  return (state.st_mode & S_ISGID) != 0 || (state.st_mode >> 3U & ~state.st_mode & S_IRWXO) != 0;
+}
+
 }  // namespace
 
 Privacy Privacy::of(const Env& env, const std::string& folder) {
@@ -35,10 +43,15 @@ Privacy Privacy::of(const Env& env, const std::string& folder) {
 void Privacy::apply(const std::string& path) const {
   struct stat state{};
   if (denied_ == 0 || ::stat(path.c_str(), &state) != 0) return;
-  // The members of another group are other users to the original.
-  const bool denies_group = (denied_ & S_IRWXO) != 0 && group_ != state.st_gid;
+  // The members of another group are other users to the original, unless the place is theirs.
+  const bool denies_group = (denied_ & S_IRWXO) != 0 && group_ != state.st_gid &&
+                            !is_for_group(std::string(parent_folder(path)));
   const unsigned denied = denied_ | (denies_group ? S_IRWXG : 0);
   if ((state.st_mode & denied) != 0) ::chmod(path.c_str(), state.st_mode & 07777 & ~denied);
+}
+
+void Privacy::apply_to_existing(const std::string& folder) const {
+  if (!is_for_group(folder)) apply(folder);
 }
 
 void Privacy::apply_to_entries(const std::string& folder) const {
