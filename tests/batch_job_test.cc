@@ -8,6 +8,7 @@
 #include <string>
 
 #include "ashlar/database.h"
+#include "base/job_keys.h"
 #include "env/sim/sim_env.h"
 #include "support/expect.h"
 
@@ -98,6 +99,78 @@ TEST(BatchJobTest, ADamagedRecordIsRefusedAndCanBeRemoved) {
   EXPECT_EQ(database->get("d0").value(), R"({"n":1,"i":0})");
   ASSERT_OK(remove_batch_job(*database, "j"));
   EXPECT_EQ(database->count().value(), 1U);
+}
+
+using Names = std::vector<std::string>;
+
+Names names_in(const EntryRange& range) {
+  Names names;
+  for (const Entry& entry : range) names.emplace_back(entry.key);
+  EXPECT_OK(range.status());
+  return names;
+}
+
+// Compares each range between the bounds with `keys`, which are in ascending order.
+void expect_ranges(const Database& database, const Names& keys) {
+  const Names bounds{"",
+                     "a",
+                     "ashlar:job:",
+                     "ashlar:job:k",
+                     "ashlar:job;",
+                     "d1",
+                     "\xff\xff"
+                     "1"};
+  for (const std::string& from : bounds) {
+    for (const std::string& to : bounds) {
+      if ((!to.empty() && to <= from) || has_only_job_keys(from, to)) continue;
+      SCOPED_TRACE(from + " to " + to);
+      Names expected = keys;
+      std::erase_if(expected, [&](const std::string& key) {
+        return key < from || (!to.empty() && key >= to);
+      });
+      EXPECT_EQ(names_in(database.range(from, to)), expected);
+      EXPECT_EQ(database.count_range(from, to).value(), expected.size());
+      std::ranges::reverse(expected);
+      EXPECT_EQ(names_in(database.range(from, to, {.reverse = true})), expected);
+      std::ranges::reverse(expected);
+      expected.resize(std::min<std::size_t>(expected.size(), 3));
+      EXPECT_EQ(names_in(database.range(from, to, {.limit = 3})), expected);
+    }
+  }
+}
+
+TEST(BatchJobTest, RangesCountsAndFeedsSkipItsRecord) {
+  SimEnv env(1);
+  const auto database = open_on(env);
+  const Names keys{"0", "ashlar:job", "ashlar:job;", "d0", "d1", "\xff\xff"};
+  for (const std::string& key : keys) ASSERT_OK(database->set(key, "{}"));
+  ChangeFeed feed = database->changes().value();
+  ASSERT_OK(update_where_in_batches(*database, "d", "{}", kAddOne, {"j"}));
+  const ChangeSet first = feed.next({}).value().value();
+  EXPECT_EQ(first.changes.size(), 2U);
+  expect_ranges(*database, keys);
+  ASSERT_OK(database->compact());
+  expect_ranges(*database, keys);
+  ASSERT_OK(database->set("0", "{}"));
+  expect_ranges(*database, keys);
+  ASSERT_OK(database->begin_transaction());
+  expect_ranges(*database, keys);
+  ASSERT_OK(database->rollback());
+  EXPECT_EQ(names_in(database->prefix("ashlar:job:")), Names{"ashlar:job:j"});
+}
+
+TEST(BatchJobTest, OnlyTheDeletionOfAllKeysTakesItsRecord) {
+  SimEnv env(1);
+  const auto database = open_on(env);
+  fill(*database, 2);
+  ASSERT_OK(update_where_in_batches(*database, "d", "{}", kAddOne, {"j"}));
+  ASSERT_OK(database->del_range("a", "d1"));
+  EXPECT_EQ(database->count().value(), 1U);
+  ASSERT_OK(database->transact([](Transaction& each) { return each.del_range("a", ""); }));
+  EXPECT_EQ(database->count().value(), 0U);
+  EXPECT_EQ(batch_jobs(*database).value().size(), 1U);
+  ASSERT_OK(database->del_range("", ""));
+  EXPECT_TRUE(batch_jobs(*database).value().empty());
 }
 
 TEST(BatchJobTest, IsNoPartOfATransaction) {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/job_keys.h"
 #include "base/key_space.h"
 #include "base/try.h"
 #include "db/begun_commit.h"
@@ -36,13 +37,15 @@ class CommitFiller {
   Status del_range(std::string_view from, std::string_view to) {
     ASHLAR_TRY(check_range(from, to));
     if (from == to && !to.empty()) return {};
-    if (!to.empty() && to <= kSystemKeysBegin) {
+    if (!to.empty() && to <= kSystemKeysBegin && !spares_job_keys(from, to)) {
       commit_->del_range(from, to);
       return {};
     }
-    StoredRanges ranges = stored_ranges(from, to);
-    if (ranges.has_below) del_stored_range(std::move(ranges.below));
-    if (ranges.has_behind) del_stored_range(std::move(ranges.behind));
+    for (const StoredRange& part : engine_.deleted_parts(from, to)) {
+      StoredRanges ranges = stored_ranges(part.from, part.to);
+      if (ranges.has_below) del_stored_range(std::move(ranges.below));
+      if (ranges.has_behind) del_stored_range(std::move(ranges.behind));
+    }
     return {};
   }
 

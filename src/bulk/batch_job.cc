@@ -301,9 +301,9 @@ Result<uint64_t> delete_where_in_batches(Database& database, argument_internal::
 
 Result<std::vector<BatchJobInfo>> batch_jobs(const Database& database) {
   std::vector<BatchJobInfo> jobs;
-  const EntryRange records = database.prefix(bulk::kJobKeyPrefix);
+  const EntryRange records = database.prefix(kJobKeyPrefix);
   for (const auto& [key, text] : records) {
-    const std::string_view name = key.substr(bulk::kJobKeyPrefix.size());
+    const std::string_view name = key.substr(kJobKeyPrefix.size());
     if (!bulk::check_job_name(name).ok()) continue;  // the record of a slot
     ASHLAR_TRY_ASSIGN(const JobRecord record, JobRecord::parse(key, text));
     ASHLAR_TRY_ASSIGN(const uint64_t changed, bulk::count_changed(database, name, record));

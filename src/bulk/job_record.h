@@ -7,10 +7,9 @@
 #include <string_view>
 
 #include "ashlar/database.h"
+#include "base/job_keys.h"
 
 namespace ashlar::bulk {
-
-inline constexpr std::string_view kJobKeyPrefix = "ashlar:job:";
 
 // A transaction on a cluster node's port has only one hash slot. A job that runs there therefore
 // also has a record in each slot, of which only `position` and `changed` are used.

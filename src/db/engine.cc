@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "base/job_keys.h"
 #include "base/try.h"
 #include "compaction/metadata_limits.h"
 #include "db/begun_commit.h"
@@ -43,6 +44,17 @@ std::unique_ptr<UserCursor> Engine::new_cursor(const CursorBoundsView& bounds,
       *point.view, point.visible, now_ms != 0 ? now_ms : context_.clock.now_ms_at(point.visible),
       bounds, &views_.source_pool(), triggers_.scan_listener(), &commits_.empty_stretches(),
       &context_.clock);
+}
+
+bool Engine::may_have_job_records() const {
+  const auto records =
+      new_cursor({.from = kJobKeyPrefix, .to = kJobKeysEnd, .keys_only = true}, nullptr);
+  return records->valid() || !records->status().ok();
+}
+
+std::vector<StoredRange> Engine::deleted_parts(std::string_view from, std::string_view to) const {
+  if (spares_job_keys(from, to) && may_have_job_records()) return without_job_keys(from, to);
+  return {{std::string(from), std::string(to)}};
 }
 
 Result<uint64_t> Engine::estimate_entries(std::string_view from, std::string_view to) const {

@@ -103,6 +103,9 @@ class Engine {
   }
   std::unique_ptr<UserCursor> new_cursor(const CursorBoundsView& bounds, const Snapshot* snapshot,
                                          uint64_t now_ms = 0) const;
+  bool may_have_job_records() const;
+  // The ranges of users' keys that a deletion of [from, to) removes; see base/job_keys.h.
+  std::vector<StoredRange> deleted_parts(std::string_view from, std::string_view to) const;
   Result<uint64_t> estimate_entries(std::string_view from, std::string_view to) const;
   std::shared_ptr<const ReadView> current_view() const { return views_.current(); }
   Snapshot take_snapshot() const { return snapshots_.take(); }
@@ -262,6 +265,7 @@ class Engine {
 
   const std::string& path() const { return context_.path; }
   void log_warning(std::string_view message) const { context_.log(LogLevel::kWarning, message); }
+  const std::string& log_archive() const { return context_.options.log_archive; }
   bool read_only() const { return context_.options.read_only; }
   uint64_t now_ms() const { return context_.clock.now_ms(); }
   ShardedCounter& gets() const { return counters_.gets; }

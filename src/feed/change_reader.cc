@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/head_mark.h"
+#include "base/job_keys.h"
 #include "base/range_tombstones.h"
 #include "base/try.h"
 #include "base/value_pointer.h"
@@ -237,7 +238,8 @@ std::string_view ChangeReader::name_of(std::string_view stored) const {
 
 bool ChangeReader::shows(std::string_view stored) const {
   const auto holds_key = [&](const StoredRange& range) {
-    return stored >= range.from && before_end(stored, range.to);
+    return stored >= range.from && before_end(stored, range.to) &&
+           (!stored.starts_with(kJobKeyPrefix) || has_only_job_keys(range.from, range.to));
   };
   return std::ranges::any_of(scope_.ranges, holds_key) &&
          (!scope_.shows || scope_.shows(name_of(stored)));

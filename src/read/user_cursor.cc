@@ -5,6 +5,7 @@
 #include <new>
 #include <utility>
 
+#include "base/job_keys.h"
 #include "base/key_prefix.h"
 #include "base/limits.h"
 #include "read/whole_string.h"
@@ -47,6 +48,7 @@ UserCursor::UserCursor(const ReadView& view, SequenceNumber visible, uint64_t no
       reverse_(bounds.reverse),
       limit_(bounds.limit),
       expected_(bounds.expected),
+      skips_jobs_(bounds.skips_jobs),
       user_keys_(bounds.user_keys),
       keys_only_(bounds.keys_only),
       shows_heads_(bounds.heads),
@@ -87,7 +89,21 @@ UserCursor::~UserCursor() {
   pool_.put(std::move(sources_));
 }
 
+void UserCursor::set_aside_jobs(std::string_view* from, std::string_view* to) {
+  const bool has_below = *from<kJobKeyPrefix, has_above = *to> kJobKeysEnd;
+  if (has_below && has_above) {
+    beyond_jobs_.emplace(std::string(reverse_ ? *from : kJobKeysEnd),
+                         std::string(reverse_ ? kJobKeyPrefix : *to));
+  }
+  if (has_above && (reverse_ || !has_below)) {
+    *from = kJobKeysEnd;
+  } else {
+    *to = kJobKeyPrefix;
+  }
+}
+
 void UserCursor::start(std::string_view from, std::string_view to) {
+  if (skips_jobs_ && crosses_job_keys(from, to)) set_aside_jobs(&from, &to);
   escape_bytes_ = user_keys_ && from >= kSystemKeysEnd ? 1 : 0;
   far_bound_ = reverse_ ? from : to;
   far_prefix_ = !reverse_ && to.empty() ? UINT64_MAX : order_prefix64(far_bound_);
@@ -493,10 +509,18 @@ void UserCursor::show_value() {
 void UserCursor::finish(Status status) {
   valid_ = false;
   status_ = std::move(status);
-  if (!status_.ok() || !rest_) return;
-  forget_run();  // between the two parts are system keys
-  const StoredRange rest = std::move(*rest_);
-  rest_.reset();
+  std::optional<StoredRange>& next = beyond_jobs_ ? beyond_jobs_ : rest_;
+  if (!status_.ok() || !next) return;
+  forget_run();  // between the two parts are other keys
+  const StoredRange rest = std::move(*next);
+  if (beyond_jobs_) {
+    // That part may be walked, so the sources are left as they would be for another cursor.
+    if (current_ != nullptr) entries_.skip_within_stretch(current_);
+    current_ = plain_last_ = live_last_ = nullptr;
+    walk_switches_ += entries_.switches();
+    entries_.renew(visible_);
+  }
+  next.reset();
   start(rest.from, rest.to);
 }
 

@@ -35,12 +35,14 @@ struct CursorBoundsView {
   bool heads = false;
   // How many entries the caller is likely to read. It only sizes the first batches.
   uint64_t expected = UINT64_MAX;
+  // With `user_keys`: see base/job_keys.h.
+  bool skips_jobs = false;
 };
 
 // The same, with the keys.
 struct CursorBounds {
   operator CursorBoundsView() const {  // NOLINT(google-explicit-constructor)
-    return {from, to, reverse, limit, user_keys, keys_only, heads, expected};
+    return {from, to, reverse, limit, user_keys, keys_only, heads, expected, skips_jobs};
   }
 
   std::string from{};
@@ -52,6 +54,7 @@ struct CursorBounds {
   bool heads = false;
   uint64_t expected = UINT64_MAX;
   uint64_t scan = 0;  // if not 0, a ScanStop can later narrow what a transaction has read
+  bool skips_jobs = false;
 };
 
 // Ownership: holds its sources, and with them every memtable and file that it reads.
@@ -102,6 +105,8 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   // on the other side of the system keys.
   void start_in_user_keys(std::string_view from, std::string_view to);
   void start(std::string_view from, std::string_view to);
+  // Narrows a range that crosses the job keys to its first part, and notes where the other ends.
+  void set_aside_jobs(std::string_view* from, std::string_view* to);
   // False if the range has to be merged.
   bool start_walk(std::string_view from);
   // Takes over what the walk has come to; false if it has given up.
@@ -220,6 +225,8 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   std::string far_bound_;            // where the range ends in the cursor's direction
   uint64_t far_prefix_ = 0;          // the bound's order_prefix64(); UINT64_MAX if there is no end
   std::optional<StoredRange> rest_;  // of a range of users' keys: to be walked when this one ends
+  std::optional<StoredRange> beyond_jobs_;  // the same, before rest_
+  const bool skips_jobs_;
   const bool user_keys_;
   const bool keys_only_;
   const bool shows_heads_;

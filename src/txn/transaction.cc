@@ -4,6 +4,7 @@
 
 #include "base/decimal.h"
 #include "base/head_mark.h"
+#include "base/job_keys.h"
 #include "base/key_prefix.h"
 #include "base/key_space.h"
 #include "base/try.h"
@@ -64,6 +65,7 @@ class RecordingCursor final : public Cursor {
 
 std::unique_ptr<Cursor> open_range(const std::shared_ptr<TransactionState>& state,
                                    CursorBounds bounds) {
+  bounds.skips_jobs = true;
   if (!state->expiring_reads().is_enabled()) return state->new_cursor(std::move(bounds));
   return std::make_unique<RecordingCursor>(state, std::move(bounds));
 }
@@ -183,11 +185,13 @@ Status Transaction::del_range(Text from, Text to) {
     return write(batch);
   }
   ASHLAR_TRY(check_range(from, to));
-  const StoredRanges ranges = stored_ranges(from, to);
   return state_->all_or_nothing([&]() -> Status {
-    if (ranges.has_below) ASHLAR_TRY(state_->del_range(ranges.below.from, ranges.below.to));
-    if (!ranges.has_behind) return {};
-    return state_->del_range(ranges.behind.from, ranges.behind.to);
+    for (const StoredRange& part : state_->engine().deleted_parts(from, to)) {
+      const StoredRanges ranges = stored_ranges(part.from, part.to);
+      if (ranges.has_below) ASHLAR_TRY(state_->del_range(ranges.below.from, ranges.below.to));
+      if (ranges.has_behind) ASHLAR_TRY(state_->del_range(ranges.behind.from, ranges.behind.to));
+    }
+    return {};
   });
 }
 
@@ -227,8 +231,11 @@ Result<uint64_t> Transaction::count_range(Text from, Text to) {
     return rpc::delegate_of(*this).ask<uint64_t>(
         {.method = Method::kCountRange, .key = from, .value = to});
   }
-  const auto cursor = state_->new_cursor(
-      {.from = std::string(from), .to = std::string(to), .user_keys = true, .keys_only = true});
+  const auto cursor = state_->new_cursor({.from = std::string(from),
+                                          .to = std::string(to),
+                                          .user_keys = true,
+                                          .keys_only = true,
+                                          .skips_jobs = true});
   return count_rows(*cursor);
 }
 

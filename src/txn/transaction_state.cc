@@ -9,6 +9,7 @@
 #include "base/chunked_string.h"
 #include "base/hash.h"
 #include "base/head_mark.h"
+#include "base/job_keys.h"
 #include "base/mutants.h"
 #include "base/try.h"
 #include "db/begun_commit.h"
@@ -282,13 +283,16 @@ std::unique_ptr<Cursor> TransactionState::new_cursor(CursorBounds bounds) {
   if (Status status = usable(); !status.ok()) {
     return std::make_unique<FailedCursor>(std::move(status));
   }
-  const bool maps = bounds.user_keys && (bounds.to.empty() || bounds.to > kSystemKeysBegin);
+  const bool skips =
+      std::exchange(bounds.skips_jobs, false) && crosses_job_keys(bounds.from, bounds.to);
+  const bool maps =
+      skips || (bounds.user_keys && (bounds.to.empty() || bounds.to > kSystemKeysBegin));
   if (!maps) {
     bounds.user_keys = false;
     auto base = open_whole_base(bounds);
     return new_stored_cursor(std::move(base), std::move(bounds));
   }
-  // The snapshot is opened for both parts now. The cursor may reach the second one after the
+  // The snapshot is opened for all parts now. The cursor may reach a later one after the
   // transaction has ended, when compaction is free to drop the versions that it has to show.
   struct Part {
     CursorBounds bounds;
@@ -304,8 +308,13 @@ std::unique_ptr<Cursor> TransactionState::new_cursor(CursorBounds bounds) {
                       nullptr});
   };
   StoredRanges cut = stored_ranges(bounds.from, bounds.to);
-  if (cut.has_below) add_part(std::move(cut.below));
-  add_part(std::move(cut.behind));
+  if (skips) {
+    for (StoredRange& part : without_job_keys(cut.below.from, cut.below.to))
+      add_part(std::move(part));
+  } else if (cut.has_below) {
+    add_part(std::move(cut.below));
+  }
+  if (cut.has_behind) add_part(std::move(cut.behind));
   if (bounds.reverse) std::reverse(parts->begin(), parts->end());
   for (Part& part : *parts) part.base = open_whole_base(part.bounds);
   const auto open = [this, kept = keep(), parts](std::size_t number, uint64_t limit) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/job_keys.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "txn/transaction_state.h"
@@ -51,7 +52,10 @@ Status flush_database(Store& store, int database) {
 Status flush_names(Store& store, int database, std::string_view from, std::string_view to) {
   // An index drops all its entries with one range tombstone only if no document is left outside the
   // deleted range. So the keys that begin with FF FF, which are few, go before the others.
-  const std::vector<StoredRange> ranges = stored_ranges_of(database, from, to);
+  const bool spares = spares_job_keys(from, to) &&
+                      (!store.is_local() || store.transaction().engine().may_have_job_records());
+  const std::vector<StoredRange> ranges =
+      (spares ? shown_ranges_of : stored_ranges_of)(database, from, to);
   for (const StoredRange& range : std::views::reverse(ranges))
     ASHLAR_TRY(flush_range(store, range));
   return {};

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/job_keys.h"
 #include "base/key_prefix.h"
 
 namespace ashlar::redis {
@@ -65,6 +66,14 @@ std::vector<StoredRange> stored_ranges_of(int database, std::string_view from,
   StoredRanges cut = stored_ranges(from, to);
   if (cut.has_below) ranges.push_back(std::move(cut.below));
   if (cut.has_behind) ranges.push_back(std::move(cut.behind));
+  return ranges;
+}
+
+std::vector<StoredRange> shown_ranges_of(int database, std::string_view from, std::string_view to) {
+  if (database != 0 || !crosses_job_keys(from, to)) return stored_ranges_of(database, from, to);
+  std::vector<StoredRange> ranges;
+  for (const StoredRange& part : without_job_keys(from, to))
+    ranges.append_range(stored_ranges_of(database, part.from, part.to));
   return ranges;
 }
 

@@ -49,5 +49,7 @@ std::optional<Key> key_of_stored(std::string_view stored);
 // The stored ranges that hold the names in [from, to) of a database, in ascending order of names.
 // An empty `to` means no end.
 std::vector<StoredRange> stored_ranges_of(int database, std::string_view from, std::string_view to);
+// As stored_ranges_of(), without the records of jobs; see base/job_keys.h.
+std::vector<StoredRange> shown_ranges_of(int database, std::string_view from, std::string_view to);
 
 }  // namespace ashlar::redis

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/head_mark.h"
+#include "base/job_keys.h"
 #include "base/try.h"
 #include "read/deleted_ranges.h"
 #include "txn/transaction_state.h"
@@ -123,10 +124,13 @@ Result<uint64_t> KeyCounter::count(Store& store, int database, bool validates_re
   SnapshotCount counted(store);
   for (const StoredRange& range : stored_ranges_of(database, "", ""))
     ASHLAR_TRY(counted.add(range));
+  // Subtracting spares the scan of the table that has keys on both sides of the records.
+  SnapshotCount jobs(store);
+  if (database == 0) ASHLAR_TRY(jobs.add({std::string(kJobKeyPrefix), std::string(kJobKeysEnd)}));
   const Locked lock(mutex_);
   counts_[database] = counted.result();
   counts_[database].epoch = position.epoch;
-  return counted.result().keys;
+  return counts_[database].keys -= jobs.result().keys;
 }
 
 }  // namespace ashlar::redis

@@ -115,7 +115,7 @@ class KeyChooser {
 Result<std::optional<std::string>> random_key(Store& store, int database,
                                               const std::function<uint64_t()>& random) {
   ASHLAR_TRY_ASSIGN(const std::string stored,
-                    KeyChooser(store, random).choose(stored_ranges_of(database, "", "")));
+                    KeyChooser(store, random).choose(shown_ranges_of(database, "", "")));
   const std::optional<Key> key = stored.empty() ? std::nullopt : key_of_stored(stored);
   return key ? std::optional<std::string>(key->name) : std::nullopt;
 }

@@ -9,8 +9,11 @@ namespace ashlar::redis {
 Status for_each_server_key(Store& store, std::string_view from, std::string_view to,
                            const VisitServerKey& visit) {
   // A second cursor over the embedded keys tells them from heads without a point read for each.
-  const auto plain = store.transaction().new_cursor(
-      {.from = std::string(from), .to = std::string(to), .user_keys = true, .keys_only = true});
+  const auto plain = store.transaction().new_cursor({.from = std::string(from),
+                                                     .to = std::string(to),
+                                                     .user_keys = true,
+                                                     .keys_only = true,
+                                                     .skips_jobs = true});
   bool goes_on = true;
   for (int database = 0; goes_on && database < kDatabaseCount; ++database) {
     const auto visit_name = [&](std::string_view name) -> Result<bool> {

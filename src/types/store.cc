@@ -211,9 +211,9 @@ Status Store::erase(Key key) {
 }
 
 Status Store::for_each_key(int database, std::string_view from, std::string_view to,
-                           const VisitKey& visit) {
+                           const VisitKey& visit, bool visits_jobs) {
   const ExpiringReads::Indirect indirect(expiring_reads());
-  for (StoredRange& part : stored_ranges_of(database, from, to)) {
+  for (StoredRange& part : (visits_jobs ? stored_ranges_of : shown_ranges_of)(database, from, to)) {
     MeteredCursor cursor(new_cursor({.from = std::move(part.from),
                                      .to = std::move(part.to),
                                      .keys_only = true,

@@ -146,10 +146,11 @@ class Store {
   Status erase(Key key);
 
   // Calls visit(name) for the keys in [from, to) of all types, in ascending order, until it returns
-  // false. An empty `to` means no end. `visit` may read and write.
+  // false. An empty `to` means no end. `visit` may read and write. It skips the records of jobs
+  // (base/job_keys.h), unless it `visits_jobs`.
   using VisitKey = std::function<Result<bool>(std::string_view name)>;
   Status for_each_key(int database, std::string_view from, std::string_view to,
-                      const VisitKey& visit);
+                      const VisitKey& visit, bool visits_jobs = false);
 
   // --- Stored keys (base/key_space.h), for the records of collections ---
   // Where a caller can build the key for its next call without an allocation.

@@ -95,11 +95,11 @@ def test_a_stopped_job_resumes_and_only_a_named_one_is_remembered(db):
         add(db, "n < 9", progress=stop)
     [job] = db.batch_jobs()
     assert job.changed == db.count_where("d:", "n = 1") > 0
-    assert db.count_where("", {}) == COUNT and len(dict(db.items())) > COUNT
+    assert db.count_where("", {}) == COUNT == len(dict(db.items())) == len(db) == len(db.keys())
     assert add(db, {"n": {"$lt": 9}}) == COUNT
     expect_changed_once(db)
     assert [add(db), add(db, job="a"), add(db, job="a")] == [COUNT] * 3
-    assert db.count_where("d:", "n = 3") == COUNT == db.count() - 1
+    assert db.count_where("d:", "n = 3") == COUNT == db.count()
     with pytest.raises(ashlar.InvalidArgumentError, match="another change"):
         db.delete_where("d:", {}, in_batches=True, job="a")
     assert db.batch_jobs() == [ashlar.BatchJobInfo(
@@ -333,4 +333,4 @@ def test_jobs_on_both_ports_of_a_cluster_survive_kills(tmp_path):
         runners = [start(url) for url in urls]
         random.choice(nodes).kill()
         assert [runner.communicate()[0].split()[-1] for runner in runners] == [str(count)] * 2
-        assert db.count_where("d:", "n = 1") == count == db.count() - 1
+        assert db.count_where("d:", "n = 1") == count == db.count()

@@ -44,7 +44,8 @@ Result<std::string> erase_foreign_keys(const Replica& replica, std::string_view 
   };
   std::string_view from = first_key.substr(first_key.empty() ? 0 : 1);
   for (; database < redis::kDatabaseCount && next_key.empty(); ++database)
-    ASHLAR_TRY(store.for_each_key(database, std::exchange(from, {}), {}, visit));
+    ASHLAR_TRY(
+        store.for_each_key(database, std::exchange(from, {}), {}, visit, /*visits_jobs=*/true));
   return next_key;
 }
 

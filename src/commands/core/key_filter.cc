@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/job_keys.h"
 #include "base/key_prefix.h"
 #include "base/limits.h"
 #include "commands/core/arguments.h"
@@ -48,7 +49,8 @@ std::vector<StoredRange> KeyFilter::ranges(const StoredRange& within) const {
     if (!within.to.empty() && (part.to.empty() || within.to < part.to)) part.to = within.to;
     if (!part.to.empty() && part.to <= part.from) continue;
     next = part.to;
-    ranges.push_back(std::move(part));
+    if (!has_only_job_keys(part.from, part.to) || has_only_job_keys(within.from, within.to))
+      ranges.push_back(std::move(part));
     if (next.empty()) break;
   }
   return ranges;

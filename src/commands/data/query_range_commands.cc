@@ -39,7 +39,7 @@ Result<std::vector<StoredRange>> remaining_ranges(int database, std::string from
       to = std::move(last);
     }
   }
-  std::vector<StoredRange> ranges = stored_ranges_of(database, from, to);
+  std::vector<StoredRange> ranges = shown_ranges_of(database, from, to);
   if (clauses.reverse) std::reverse(ranges.begin(), ranges.end());
   return ranges;
 }
