@@ -3,7 +3,6 @@
 
 #include <filesystem>
 #include <string>
-#include <vector>
 
 #include "ashlar/database.h"
 #include "ashlar/path.h"
@@ -18,18 +17,12 @@ namespace fs = std::filesystem;
 
 class FolderPath : public testing::Test {
  protected:
-  void SetUp() override {
-    fs::current_path(folder_.path());
-    options_.logger = [this](LogLevel, std::string_view message) {
-      if (message.find("local folder") != std::string_view::npos) warnings_.emplace_back(message);
-    };
-  }
+  void SetUp() override { fs::current_path(folder_.path()); }
   void TearDown() override { fs::current_path(previous_); }
 
   const fs::path previous_ = fs::current_path();
   TemporaryFolder folder_;
   Options options_{.memory_budget = Options::kMinimumMemoryBudget};
-  std::vector<std::string> warnings_;
 };
 
 TEST_F(FolderPath, AUrlIsRefusedWithoutItsPassword) {
@@ -65,21 +58,32 @@ TEST_F(FolderPath, ADatabaseThatExistsAtAUrlOpens) {
   EXPECT_EQ(Database::open("redis://host", options_).value()->get("k").value(), "v");
 }
 
-TEST_F(FolderPath, OnlyTheCreationWarns) {
-  for (int opening = 0; opening < 2; ++opening) {
-    ASSERT_OK(Database::open(":memory:", options_));
-    EXPECT_EQ(warnings_.size(), 1U);
+TEST_F(FolderPath, AMistakenNameIsRefusedUntilItHasADatabase) {
+  const auto source = Database::open("db", options_).value();
+  ASSERT_OK(source->backup("backups"));
+  for (const auto& [name, advice] :
+       {std::pair(":memory:", "memory()"), std::pair("127.0.0.1:6479", "redis://HOST:PORT")}) {
+    for (const Status& status :
+         {Database::open(name, options_).status(), source->checkpoint(name),
+          source->backup(name).status(), restore_backup("backups", name).status(),
+          Database::open("other", {.log_archive = name}).status()}) {
+      EXPECT_CODE(status, kInvalidArgument);
+      EXPECT_TRUE(status.message().contains(advice)) << status;
+    }
+    EXPECT_FALSE(fs::exists(name));
+    ASSERT_OK(Database::open(std::string("./") + name, options_).value()->set("k", "v"));
+    EXPECT_EQ(Database::open(name, options_).value()->get("k").value(), "v");
   }
 }
 
-TEST_F(FolderPath, AddressesWarnAndOrdinaryNamesDoNot) {
+TEST_F(FolderPath, AddressesAreRefusedAndOrdinaryNamesPass) {
   for (const char* path : {"127.0.0.1:6479", "localhost", "cache:6379/0", "[::1]:80", ":6479",
                            "db.example:443", "file::memory:?cache=shared", "file:db", "~/db"}) {
-    EXPECT_NE(check_folder_path(path).value(), "") << path;
+    EXPECT_FALSE(check_folder_path(path).ok()) << path;
   }
   for (const char* path : {"", "db", "shard:12", "2026-01-02T10:30", "./:memory:", "/a/b:6479",
                            "1.2.3", "memory", "~db", "notes:"}) {
-    EXPECT_EQ(check_folder_path(path).value(), "") << path;
+    EXPECT_TRUE(check_folder_path(path).ok()) << path;
   }
 }
 

@@ -60,13 +60,13 @@ Result<std::vector<std::string>> verify_backups(
     const std::function<bool(uint64_t done, uint64_t total)>& progress = {});
 
 struct RestoreOptions {
-  // Which backup; 0: the latest, or, with `to_us`, the latest that is not younger. Of several
-  // databases in the folder, 0 takes the one with the newest commit, with a warning.
+  // Which backup; 0: the latest, or, with `to_us`, the latest that is not younger. 0 is refused
+  // if that is in doubt: of several databases, beside an incomplete backup, or before a gap.
   uint64_t number = 0;
   // Bring it forward, by the archived log, to the last commit that is not younger than this: in
   // microseconds since the epoch, by the clock of the machine that wrote it. If that was ahead or
   // behind for less than ten million commits, the place in the log counts that the fewest commits'
-  // times contradict. What was written without an archive can't be passed.
+  // times contradict. What was written without an archive can't be passed. UINT64_MAX: all of it.
   std::optional<uint64_t> to_us{};
   // The folder that was Options::log_archive; empty: `log` in the backup folder.
   std::string log_archive{};
@@ -85,17 +85,18 @@ struct RestoreReport {
 // it is complete and has been verified. An existing folder is accepted if it is empty, or holds
 // only lost+found and hidden files. The database is as private as its original.
 //
-// Warns on standard error if commits may be missing: if the archived log has no commit after
-// `to_us`, or if `log_archive` is given without `to_us`.
 //   kNotFound         no such backup, or none that is old enough.
 //   kInvalidArgument  `destination` exists; the archive is that of another database than the
 //                     backup, as after a restore: name an earlier backup, or the new archive.
+//                     `log_archive` is given without `to_us`. The log ends before `to_us`, so
+//                     commits may be missing: the message has the time at which it ends.
 //   kCorruption       a file of the backup or the archive is damaged or missing.
 //   kTooLarge         a commit in the archive does not fit into `memory_budget`.
 Result<RestoreReport> restore_backup(argument_internal::Text folder,
                                      argument_internal::Text destination,
                                      const RestoreOptions& options = {});
-// As restore_backup(), but the warning goes to `logger`, if that is set.
+// As restore_backup(), but with a `logger` it restores the most that it can where the backup is in
+// doubt or the log ends early, and tells the logger what may be missing.
 Result<RestoreReport> restore_backup_with_logger(argument_internal::Text folder,
                                                  argument_internal::Text destination,
                                                  const RestoreOptions& options,

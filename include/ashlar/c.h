@@ -550,7 +550,7 @@ ashlar_status ashlar_list_backups(const char* folder, ashlar_backup_info** backu
 // Reads every backup. ASHLAR_CORRUPTION lists the problems in its message.
 ashlar_status ashlar_verify_backups(const char* folder);
 // Builds a database in the new folder `destination`. `info` is optional.
-// Warns on standard error if the archived WAL may end before `to_us`.
+// ASHLAR_INVALID_ARGUMENT if the archived WAL ends before `to_us`, unless that is UINT64_MAX.
 ashlar_status ashlar_restore_backup(const char* folder, const char* destination,
                                     const ashlar_restore_options* options,
                                     ashlar_backup_info* info);

@@ -23,7 +23,8 @@ namespace ashlar {
 
 struct ConnectOptions {
   // `read_only` applies to every target, and `durability` to this handle's writes to a folder. The
-  // engine's settings apply while this handle is the holder. `env` must be null.
+  // engine's settings apply while this handle is the holder. `env` must be null. `log_archive` is
+  // refused on a server, and while the holder has another one or none.
   Options database{};
 
   // The longest wait for a holder or a server that does not answer; zero: no limit. Queries and

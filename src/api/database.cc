@@ -43,7 +43,12 @@ bool sample_this_get() {
 
 CursorBoundsView bounds_of(std::string_view from, std::string_view to,
                            const RangeOptions& options) {
-  return {from, to, options.reverse, options.limit, true};
+  return {.from = from,
+          .to = to,
+          .reverse = options.reverse,
+          .limit = options.limit,
+          .user_keys = true,
+          .skips_jobs = true};
 }
 
 CursorBoundsView keys_of(std::string_view from, std::string_view to, const RangeOptions& options) {
@@ -53,12 +58,8 @@ CursorBoundsView keys_of(std::string_view from, std::string_view to, const Range
 }
 
 Status check_folders_to_create(std::string_view path, const Options& options) {
-  if (options.read_only) return {};
-  ASHLAR_TRY(check_folder_path(options.log_archive, options.env).status());
-  if (!options.create_if_missing) return {};
-  ASHLAR_TRY_ASSIGN(const std::string warning, check_folder_path(path, options.env));
-  if (!warning.empty()) warn_of_usage(options.logger, warning.c_str());
-  return {};
+  ASHLAR_TRY(check_folder_path(path, options.env));
+  return options.read_only ? Status() : check_folder_path(options.log_archive, options.env);
 }
 
 Result<std::unique_ptr<Engine>> open_engine(const std::string& path, const Options& options,
@@ -727,7 +728,7 @@ Status Database::checkpoint(Text destination) const {
   if (engine_ == nullptr) {
     return parts_->delegate->perform({.method = Method::kCheckpoint, .key = destination});
   }
-  ASHLAR_TRY(check_folder_path(destination, &engine_->env().env_for_copies()).status());
+  ASHLAR_TRY(check_folder_path(destination, &engine_->env().env_for_copies()));
   return engine_->checkpoint(std::string(destination));
 }
 

@@ -43,7 +43,7 @@ Status finish(const std::string& folder, const RepairOptions& options, RepairRep
 
 Status repair(argument_internal::Text path, argument_internal::Text destination,
               const RepairOptions& options, RepairReport* report) {
-  ASHLAR_TRY(check_folder_path(destination, options.env).status());
+  ASHLAR_TRY(check_folder_path(destination, options.env));
   return repair_and_finish(
       path, destination, options,
       [&](const std::string& folder, RepairReport* so_far) {

@@ -1,7 +1,6 @@
 #include "care/restore.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <memory>
 #include <optional>
 
@@ -10,6 +9,7 @@
 #include "base/key_space.h"
 #include "base/operation.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "care/backup_index.h"
 #include "care/commit_log.h"
 #include "care/restore_choice.h"
@@ -33,9 +33,6 @@ constexpr char kShortLogWarning[] =
     "the archived log may end before the time asked for, so the last commits up to that time may "
     "be missing. If the original database is open or has crashed, close it, or open and close it "
     "with its log archive, and restore again";
-constexpr char kUnusedLogWarning[] =
-    "the archived log was not replayed, because no time was given; commits after the backup are "
-    "missing";
 
 // Visits the commits after the backup, in order, and returns the first error.
 using ReadLog = std::function<Status(const VisitCommit& visit)>;
@@ -236,10 +233,11 @@ Status verify(const Engine& engine, const BackupProgress& progress) {
   return Status::corruption("the restored database does not verify: " + findings.problems.front());
 }
 
-// Adds to the choice's warnings.
+// Adds to the choice's warnings. Unless it `accepts_less`, a log that ends early is an error.
 Result<RestoreReport> restore_chosen(Env& env, const std::string& from,
                                      std::string_view destination, const RestoreOptions& options,
-                                     const BackupProgress& progress, RestoreChoice* choice) {
+                                     const BackupProgress& progress, bool accepts_less,
+                                     RestoreChoice* choice) {
   const uint64_t number = choice->number;
   const BackupIndex& index = choice->index;
   const std::optional<BackupReach>& chain = choice->chain;
@@ -275,10 +273,15 @@ Result<RestoreReport> restore_chosen(Env& env, const std::string& from,
                         archived_log(env, archive, index, engine->statistics().sequence));
       Replayer replayer(engine.get(), std::move(log), archive, *options.to_us, &report);
       ASHLAR_TRY(replayer.run());
-      if (!replayer.has_passed_moment() && index.taken_us < *options.to_us)
+      if (!replayer.has_passed_moment() &&
+          std::max(index.taken_us, report.reached_us) < *options.to_us)
         warning = kShortLogWarning;
-    } else if (!options.log_archive.empty()) {
-      warning = kUnusedLogWarning;
+    }
+    const bool asks_for_all = options.to_us ? options.to_us == UINT64_MAX : options.number != 0;
+    if (!warning.empty() && !accepts_less && !asks_for_all) {
+      const uint64_t end_us = chain ? chain->until_us : std::max(index.taken_us, report.reached_us);
+      return Status::invalid_argument(warning + ". To restore what there is, give the time " +
+                                      utc_text(end_us, 6));
     }
     ASHLAR_TRY(verify(*engine, progress));
     ASHLAR_TRY(engine->become_another_database());
@@ -293,10 +296,7 @@ Result<RestoreReport> restore_chosen(Env& env, const std::string& from,
 Result<RestoreReport> restore_backup(argument_internal::Text folder,
                                      argument_internal::Text destination,
                                      const RestoreOptions& options) {
-  return restore_backup_with_logger(
-      folder, destination, options, [](LogLevel, std::string_view message) {
-        std::fprintf(stderr, "ashlar: warning: %s\n", std::string(message).c_str());
-      });
+  return restore_backup_with_logger(folder, destination, options, {});
 }
 
 Result<RestoreReport> restore_backup_with_logger(argument_internal::Text folder,
@@ -311,13 +311,23 @@ Result<RestoreReport> restore_backup_with_progress(
     std::string_view folder, std::string_view destination, const RestoreOptions& options,
     const Logger& logger, const BackupProgress& progress, std::optional<uint64_t> database_id) {
   Env& env = options.env != nullptr ? *options.env : *real_env();
-  ASHLAR_TRY(check_folder_path(destination, &env).status());
+  ASHLAR_TRY(check_folder_path(destination, &env));
+  if (!options.log_archive.empty() && !options.to_us) {
+    return Status::invalid_argument(
+        "the log archive is replayed only up to a time; give one, or leave the archive out");
+  }
   const std::string from(folder);
   const auto restore = [&]() -> Result<RestoreReport> {
     ASHLAR_TRY_ASSIGN(RestoreChoice choice, choose_restore(env, from, options, database_id));
+    if (!logger && !choice.doubt.empty()) {
+      return Status::invalid_argument(
+          choice.doubt + "; give the number of the backup to restore, such as that of " +
+          backup_name(choice.number));
+    }
     database_id = choice.index.database_id;
-    ASHLAR_TRY_ASSIGN(const RestoreReport report,
-                      restore_chosen(env, from, destination, options, progress, &choice));
+    ASHLAR_TRY_ASSIGN(
+        const RestoreReport report,
+        restore_chosen(env, from, destination, options, progress, logger != nullptr, &choice));
     for (const std::string& warning : choice.warnings) {
       if (logger) logger(LogLevel::kWarning, warning);
     }

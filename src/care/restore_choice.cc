@@ -97,9 +97,9 @@ Result<uint64_t> choose_database(Env& env, const std::string& folder, uint64_t t
   for (const uint64_t id : std::views::keys(databases)) {
     if (id != chosen) others += (others.empty() ? "" : ", ") + described(id);
   }
-  choice->warnings.push_back(folder +
-                             " has backups of several databases. The one with the newest " +
-                             "commit was restored, " + described(chosen) +
+  choice->doubt = folder + " has backups of several databases";
+  choice->warnings.push_back(choice->doubt + ". The one with the newest commit was restored, " +
+                             described(chosen) +
                              ". 'ashlar restore --database ID' chooses another: " + others);
   return chosen;
 }
@@ -186,14 +186,16 @@ Result<RestoreChoice> choose_restore(Env& env, const std::string& folder,
     ASHLAR_TRY(choose_chain(env, folder, options, &choice));
   }
   if (skipped != 0 && !options.to_us && (!choice.chain || choice.chain->first_number == 0)) {
-    choice.warnings.push_back(backup_path(folder, skipped) + " is incomplete, so the older " +
-                              backup_name(choice.number) + " was restored");
+    choice.doubt = backup_path(folder, skipped) + " is incomplete";
+    choice.warnings.push_back(choice.doubt + ", so the older " + backup_name(choice.number) +
+                              " was restored");
   }
   for (const uint64_t number : unreadable) {
     // An upload or a deletion in a bucket leaves a folder without an index.
     const std::string index = join_path(backup_path(folder, number), kBackupIndexName);
     if (!env.is_name_taken(index) && choice.index.last_sequence != 0) continue;
-    choice.warnings.push_back(index + " cannot be read; that backup may be of another database");
+    choice.doubt = index + " cannot be read";
+    choice.warnings.push_back(choice.doubt + "; that backup may be of another database");
   }
   return choice;
 }

@@ -17,6 +17,7 @@ struct RestoreChoice {
   BackupIndex index;
   std::optional<BackupReach> chain;  // unless the log archive is used, or no commits are wanted
   std::string short_chain_warning;   // for the case that the chain has no commit after the time
+  std::string doubt;                 // why another backup may be the one that is meant
   std::vector<std::string> warnings;
 };
 

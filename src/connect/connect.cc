@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "api/database_internals.h"
-#include "api/usage_warning.h"
 #include "ashlar/call_scope.h"
 #include "ashlar/path.h"
 #include "connect/connected_database.h"
@@ -19,8 +18,11 @@ Result<std::unique_ptr<Database>> connect_to_server(std::string_view target,
   ASHLAR_TRY_ASSIGN(auto settings, sharing::server_settings(std::move(url), options));
   settings.patience = settings.call_timeout();
   if (settings.patience.count() == 0) settings.patience = client::Router::kPatience;
-  if (!options.database.log_archive.empty())
-    warn_of_usage(options.database.logger, "log_archive has no effect on a server's URL");
+  if (!options.database.log_archive.empty()) {
+    return Status::invalid_argument(
+        "log_archive has no effect on a server's URL; leave it out, and run 'ashlar FOLDER backup "
+        "BACKUPS --follow' on the server's host");
+  }
   const auto make = [settings] { return std::make_shared<remote::Server>(settings); };
   return sharing::connect_through(make, settings.url.to_string(), options.database);
 }
@@ -51,10 +53,9 @@ Result<std::unique_ptr<Database>> Database::connect(Text target, const ConnectOp
   limited.timeout = std::min(options.timeout, kLongestWait);
   limited.database.lock_wait = std::min(options.database.lock_wait, kLongestWait);
   if (client::is_url(target)) return connect_to_server(target, limited);
-  const Result<std::string> warning = check_folder_path(target);
-  // The target looks like a URL with another scheme, and may hold a password.
-  if (warning.status().is(StatusCode::kInvalidArgument)) return connect_to_server(target, limited);
-  if (warning.ok() && !warning->empty()) warn_of_usage(options.database.logger, warning->c_str());
+  // A URL with another scheme gets the parser's error, which names the right ones.
+  if (target.contains(":/") && !check_folder_path(target).ok())
+    return connect_to_server(target, limited);
   return sharing::connect_to_folder(target, std::move(limited), options.database.read_only);
 }
 

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "api/database_internals.h"
-#include "api/usage_warning.h"
 
 namespace ashlar::sharing {
 
@@ -17,9 +16,10 @@ Result<std::shared_ptr<Holder>> Holder::start(std::shared_ptr<Rendezvous> place,
   // A full disk, or a file system without sockets, still allows one process.
   if (const Status serving = holder->serve(); !serving.ok()) {
     holder->place_->set(Rendezvous::Mark::kServing, false);
-    const std::string warning =
-        "other processes cannot share the folder: " + std::string(serving.message());
-    warn_of_usage(options.logger, warning.c_str());
+    if (options.logger) {
+      options.logger(LogLevel::kWarning,
+                     "other processes cannot share the folder: " + std::string(serving.message()));
+    }
   }
   return holder;
 }

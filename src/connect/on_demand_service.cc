@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include "api/database_internals.h"
+#include "connect/shared_folder.h"
+
 namespace ashlar::sharing {
 
 OnDemandService::OnDemandService(Database& database)
@@ -10,6 +13,9 @@ OnDemandService::OnDemandService(Database& database)
       receipts_(database),
       place_(Rendezvous::open(database.path()).value_or(nullptr)) {
   if (place_ == nullptr || role_ == FolderRole::kReplica) return;
+  if (const std::string& archive = DatabaseInternals::engine(database).log_archive();
+      !archive.empty())
+    place_->set(Rendezvous::archive_mark(resolved_path(archive)), true);
   place_->set(Rendezvous::Mark::kServing, true);
   watch_.emplace([this] {
     if (place_->is_set_by_another(Rendezvous::Mark::kConnected)) serve();

@@ -5,7 +5,6 @@
 #include <thread>
 #include <utility>
 
-#include "api/usage_warning.h"
 #include "ashlar/path.h"
 #include "connect/connected_database.h"
 #include "connect/folder_role.h"
@@ -75,7 +74,8 @@ bool may_create(const Options& options) {
   return options.create_if_missing && !options.read_only;
 }
 
-// The working directory and symbolic links may have changed by the time of a takeover.
+}  // namespace
+
 std::string resolved_path(const std::string& path) {
   std::error_code error;
   std::string absolute = real_env()->absolute_path(path);
@@ -84,12 +84,11 @@ std::string resolved_path(const std::string& path) {
   return resolved.has_filename() ? resolved : resolved.parent_path();
 }
 
-}  // namespace
-
 Result<std::unique_ptr<Database>> connect_to_folder(std::string_view target, ConnectOptions options,
                                                     bool yields) {
+  ASHLAR_TRY(check_folder_path(target));
   std::string& archive = options.database.log_archive;
-  ASHLAR_TRY(check_folder_path(archive).status());
+  ASHLAR_TRY(check_folder_path(archive));
   if (!archive.empty()) archive = resolved_path(archive);
   std::string path = real_env()->absolute_path(std::string(target));
   if (may_create(options.database)) ASHLAR_TRY(create_folder(path));
@@ -163,21 +162,17 @@ Result<SharedFolder::Route> SharedFolder::try_routes(Clock::time_point since, bo
   const bool is_server = !server.status().message().empty();
   if (!is_server && !place_->is_set_by_another(kServing)) {
     return with_remark(holder.status(),
-                       ", which does not share the folder; it must use connect instead of open");
+                       ", which does not share the folder; it must use connect instead of open, "
+                       "and be able to create a socket there");
   }
   return with_remark(
       holder.status(),
       ", which does not answer: " + std::string((is_server ? server.status() : reached).message()));
 }
 
-void SharedFolder::check_archive() {
+bool SharedFolder::holder_lacks_archive() const {
   const std::string& archive = options_.database.log_archive;
-  if (archive.empty() || place_->is_set_by_another(Rendezvous::archive_mark(archive)) || local() ||
-      std::exchange(has_warned_, true))
-    return;
-  const std::string warning = "log_archive has no effect while process " + place_->holder_id() +
-                              " holds " + folder_ + ", unless that process has the same option";
-  warn_of_usage(options_.database.logger, warning.c_str());
+  return !archive.empty() && place_->is_unset(Rendezvous::archive_mark(archive));
 }
 
 Result<SharedFolder::Route> SharedFolder::try_election(const Route& failed, Clock::time_point since,
@@ -193,11 +188,17 @@ Result<SharedFolder::Route> SharedFolder::try_election(const Route& failed, Cloc
   }
   if (place_->identity() != identity_ || !place_->is_in_place())
     return Status::io_error(folder_ + " was moved, removed or replaced; connect again");
+  const bool lacked_archive = holder_lacks_archive();
   Result<Route> route = try_routes(since, is_first && may_create(options_.database));
   if (!is_locked_out(route.status()) || has_timed_out(since))
     place_->set(Rendezvous::Mark::kWanted, false);
   ASHLAR_TRY(route.status());
-  check_archive();
+  // One look alone may fall between two holders.
+  if (lacked_archive && holder_lacks_archive()) {
+    return Status::invalid_argument("log_archive has no effect while process " +
+                                    place_->holder_id() + " holds " + folder_ +
+                                    "; give all processes the same one, or leave it out");
+  }
   const Locked lock(mutex_);
   return route_ = *route;
 }

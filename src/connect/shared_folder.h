@@ -15,6 +15,9 @@
 
 namespace ashlar::sharing {
 
+// Absolute and without symbolic links, which may have changed by the time of a takeover.
+std::string resolved_path(const std::string& path);
+
 // Database::connect() for a folder. A handle that `yields` leaves the folder to any that does not.
 Result<std::unique_ptr<Database>> connect_to_folder(std::string_view target, ConnectOptions options,
                                                     bool yields);
@@ -57,7 +60,7 @@ class SharedFolder final : public Endpoint {
   Result<Route> take_over(bool creates);
   void close_tenure(Tenure& tenure);
   Route new_guest();
-  void check_archive();
+  bool holder_lacks_archive() const;
   std::chrono::milliseconds timeout() const;
   bool has_timed_out(Clock::time_point since) const;
   Result<Answer> copy_files(const Call& call);
@@ -72,13 +75,12 @@ class SharedFolder final : public Endpoint {
   std::atomic<bool> is_opening_{false};
   std::atomic<bool> has_socket_{true};
 
-  // Whoever has set the flag owns these four. Nobody blocks on it, since the owner may be running
+  // Whoever has set the flag owns these three. Nobody blocks on it, since the owner may be running
   // a signal handler.
   std::atomic<bool> is_electing_{false};
   std::shared_ptr<Rendezvous> place_;
   std::vector<std::unique_ptr<Tenure>> tenures_;  // all but the last have given way
   Status closed_;                                 // the failure of an earlier tenure
-  bool has_warned_ = false;
 
   Mutex mutex_;
   Route route_ ASHLAR_GUARDED_BY(mutex_);

@@ -1,6 +1,8 @@
 #include "ashlar/path.h"
 
 #include <algorithm>
+#include <string>
+#include <string_view>
 
 #include "base/printable.h"
 #include "env/posix/posix_env.h"
@@ -10,7 +12,7 @@ namespace folder_path {
 namespace {
 
 constexpr std::string_view kServerAdvice =
-    "To reach a server, use connect, a Redis client or 'ashlar redis://HOST:PORT'.";
+    "To reach a server, give redis://HOST:PORT to connect, a Redis client or 'ashlar'.";
 
 bool consists_of(std::string_view text, std::string_view characters) {
   return !text.empty() && text.find_first_not_of(characters) == std::string_view::npos;
@@ -50,7 +52,7 @@ std::string_view advice_on(std::string_view name) {
 }
 
 // Messages leave out the parts of the path that may hold a password.
-Result<std::string> check_name(std::string_view path, Env& env) {
+Status check_name(std::string_view path, Env& env) {
   const std::string_view first = path.substr(0, path.find('/'));
   if (is_url(first, path.substr(first.size()), env)) {
     return Status::invalid_argument("'" + printable(first) +
@@ -59,21 +61,21 @@ Result<std::string> check_name(std::string_view path, Env& env) {
   }
   const std::string_view name = first.substr(first.rfind('@') + 1);
   const std::string_view advice = advice_on(name);
-  if (advice.empty()) return std::string();
-  return "'" + printable(name) + "' is taken as the name of a local folder on disk. " +
-         std::string(advice) + " If you want this folder, start the path with './'.";
+  if (advice.empty()) return {};
+  return Status::invalid_argument("'" + printable(name) +
+                                  "' would become a local folder on disk. " + std::string(advice) +
+                                  " If you want this folder, start the path with './'.");
 }
 
 }  // namespace
 }  // namespace folder_path
 
-Result<std::string> check_folder_path(argument_internal::Text path, Env* env) {
+Status check_folder_path(argument_internal::Text path, Env* env) {
   Env& files = env != nullptr ? *env : *real_env();
-  Result<std::string> warning = folder_path::check_name(path, files);
-  if (warning.ok() && warning->empty()) return warning;
+  Status named = folder_path::check_name(path, files);
+  if (named.ok()) return named;
   const auto entries = files.list(std::string(path));
-  if (entries.ok() && !entries->empty()) return std::string();
-  return warning;
+  return entries.ok() && !entries->empty() ? Status() : named;
 }
 
 }  // namespace ashlar

@@ -12,7 +12,8 @@ def test_restore_warns_of_commits_that_may_be_missing(ashlar):
     ashlar.run("--log-archive", "log", "db", "set", "b", 2)
     moment = int(time.time()) + 1
     assert "may end before" in restore("short-log", "--to", f"@{moment}", "--json")
-    assert "not replayed" in restore("no-time")
+    no_time = ashlar.run("restore", "backups", "no-time", "--archive", "log", code=2)
+    assert "only up to a time" in no_time.err
     while time.time() <= moment:
         time.sleep(0.01)
     ashlar.run("--log-archive", "log", "db", "del", "b")

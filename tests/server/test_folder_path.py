@@ -15,7 +15,7 @@ def test_a_url_is_refused(tmp_path, flags):
 
 
 @pytest.mark.parametrize("name", [":memory:", "127.0.0.1:6479"])
-def test_an_address_warns(tmp_path, name):
-    for path, warnings in (name, 1), (f"./{name}", 0):
-        result = check_config(tmp_path, "--dir", path)
-        assert (result.returncode, result.stderr.count("local folder")) == (0, warnings)
+def test_an_address_is_refused(tmp_path, name):
+    result = check_config(tmp_path, "--dir", name)
+    assert result.returncode != 0 and "start the path with './'" in result.stderr
+    assert check_config(tmp_path, "--dir", f"./{name}").returncode == 0

@@ -82,7 +82,7 @@ Result<BackupPlan> plan_of(const Session& session, const Arguments& arguments) {
                   .after = std::string(arguments.value("--after")),
                   .metrics_file = std::string(arguments.value("--metrics"))};
   if (arguments.size() > 0) {
-    ASHLAR_TRY(check_folder_path(arguments[0], &env_of(session)).status());
+    ASHLAR_TRY(check_folder_path(arguments[0], &env_of(session)));
     if (arguments[0].empty()) return Status::invalid_argument("the name of the folder is empty");
     plan.folder = env_of(session).absolute_path(arguments[0]);
     while (plan.folder.size() > 1 && plan.folder.back() == '/') plan.folder.pop_back();

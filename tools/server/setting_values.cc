@@ -23,8 +23,7 @@ Status take_size(std::string_view text, int64_t minimum, std::optional<std::size
 }
 
 Status take_folder(const std::string& text, std::string* target) {
-  ASHLAR_TRY_ASSIGN(const std::string warning, check_folder_path(text));
-  if (!warning.empty()) std::fprintf(stderr, "ashlar-server: warning: %s\n", warning.c_str());
+  ASHLAR_TRY(check_folder_path(text));
   std::error_code error;
   const auto path = std::filesystem::weakly_canonical(std::filesystem::absolute(text), error);
   if (error) return Status::invalid_argument("cannot use '" + text + "': " + error.message());

@@ -214,11 +214,8 @@ class AshlarLevel extends Store {
     if (options.errorIfExists && await exists(path.join(location, "CURRENT"))) {
       throw failure("ASHLAR_INVALID_ARGUMENT", `Database ${location} already exists`);
     }
-    if (settings.createIfMissing) {
-      const warning = native.checkFolderPath(this.#location);
-      if (warning) process.emitWarning(warning, { code: "ASHLAR_PATH" });
-      await fs.mkdir(path.dirname(location), { recursive: true });
-    }
+    native.checkFolderPath(this.#location);
+    if (settings.createIfMissing) await fs.mkdir(path.dirname(location), { recursive: true });
     return location;
   }
 }

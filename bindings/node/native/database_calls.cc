@@ -18,9 +18,10 @@ napi_value create_store(const Call& call) {
   return call.js.count(call.addon.add(Source{std::move(store)}));
 }
 
-// (path) -> a warning, or ""
+// (path)
 napi_value check_path(const Call& call) {
-  return call.js.text(require(check_folder_path(call[0].bytes())));
+  require(check_folder_path(call[0].bytes()));
+  return nullptr;
 }
 
 // () -> [{kind, problem, advice}], or undefined for none

@@ -30,8 +30,7 @@ from ._records import BackupInfo, BatchJobInfo, Explanation, IndexInfo, Pair
 from ._store import Batch, Store
 from ._transactions import Snapshot, Transaction
 from ._types import MISSING
-from ._warnings import (
-    ArgumentWarning, ComparisonWarning, ConnectWarning, PathWarning, TransactionWarning)
+from ._warnings import ArgumentWarning, ComparisonWarning, TransactionWarning
 
 if _typing.TYPE_CHECKING:
     from . import aio as aio  # noqa: F401
@@ -45,9 +44,9 @@ __version__ = _VERSION
 __all__ = [
     "AbortedError", "ArgumentWarning", "BackupInfo", "Batch", "BatchJobInfo", "BusyError", "Change",
     "ChangeFeed", "ChangeSet", "ClosedError", "ComparisonWarning", "ConflictError",
-    "ConnectWarning", "CorruptionError", "Cursor", "Database", "DecodeError", "Documents",
+    "CorruptionError", "Cursor", "Database", "DecodeError", "Documents",
     "DuplicateError", "Error", "Explanation", "ForkError", "IndexInfo", "InvalidArgumentError",
-    "MISSING", "NoSpaceError", "NotFoundError", "OutOfMemoryError", "Pair", "PathWarning",
+    "MISSING", "NoSpaceError", "NotFoundError", "OutOfMemoryError", "Pair",
     "ReadOnlyError", "Snapshot", "StorageError", "Store", "TooLargeError", "Transaction",
     "TransactionWarning", "UncertainError", "UnsupportedError", "WrongTypeError", "connect",
     "encode_common", "list_backups", "make_key", "memory", "new_id", "open", "restore_backup",

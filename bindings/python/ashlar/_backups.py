@@ -4,7 +4,6 @@ from datetime import datetime, timedelta
 from . import _native
 from ._records import EPOCH, BackupInfo
 from ._types import Path, encode_path
-from ._warnings import warn
 
 
 def list_backups(folder: Path) -> list[BackupInfo]:
@@ -21,15 +20,13 @@ def restore_backup(folder: Path, destination: Path, *, number: int | None = None
                    until: datetime | None = None, log_archive: Path | None = None) -> BackupInfo:
     """Make a new database of the latest backup, or of backup `number`.
 
-    With `until`, the archived write-ahead log is replayed up to that time. A RuntimeWarning
-    says if the log may end earlier.
+    With `until`, the archived write-ahead log is replayed up to that time. If the log ends
+    earlier, InvalidArgumentError names the time at which it does.
     """
     if not isinstance(until, datetime | None):
         raise TypeError(f"until must be a datetime, not {type(until).__name__}")
     until_us = None if until is None else (until.astimezone() - EPOCH) // timedelta(microseconds=1)
-    fields, warning = _native.restore_backup(
+    fields = _native.restore_backup(
         encode_path(folder), encode_path(destination), number, until_us,
         encode_path("" if log_archive is None else log_archive))
-    if warning:
-        warn(warning, RuntimeWarning)
     return BackupInfo(*fields)

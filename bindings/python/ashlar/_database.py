@@ -16,14 +16,13 @@ from ._changes import ChangeFeed
 from ._codec import decimal_type
 from ._documents import Documents, ordered_paths
 from ._errors import BusyError, ConflictError, Error, InvalidArgumentError, StorageError
-from ._native import Cursor, check_folder_path
+from ._native import Cursor
 from ._owners import Owners
 from ._records import BackupInfo, BatchJobInfo, IndexInfo
 from ._transactions import BoundTransaction, Options, Snapshot, Transaction
 from ._types import (
     Compression, DecodeHook, Decoding, Durability, Duration, EncodeHook, Filter, Isolation, Key,
     Order, Path, encode_path, flag, natural, seconds)
-from ._warnings import ConnectWarning, PathWarning, warn
 
 T = TypeVar("T")
 
@@ -50,8 +49,6 @@ def open(path: Path, *, durability: Durability = "disk", memory_budget: int | No
     """
     settings = checked_settings(durability, memory_budget, compression, create, read_only,
                                 log_archive)
-    if create and not read_only and (warning := check_folder_path(encode_path(path))):
-        warn(warning, PathWarning)
     deadline = time.monotonic() + seconds("lock_wait", lock_wait)
     database = new_database(encode, decode, exact_decimals)
     database.path = pathlib.Path(os.fsdecode(path))
@@ -99,12 +96,9 @@ def connect(target: Path, *, timeout: Duration | None = 10, user: str = "",
                                 log_archive)
     flag("pickle_password", pickle_password)
     name = encode_path(target)
-    is_url = b":/" in name
-    if create and not read_only and not is_url and (warning := check_folder_path(name)):
-        warn(warning, PathWarning)
     database = new_database(encode, decode, exact_decimals)
     database._durability = durability
-    database.target, warning = database._connect(
+    database.target = database._connect(
         name, settings, seconds("lock_wait", lock_wait) or None, timeout, user, password,
         encode_path(tls_ca_file), encode_path(tls_certificate_file), encode_path(tls_key_file),
         database._block_key)
@@ -119,8 +113,6 @@ def connect(target: Path, *, timeout: Duration | None = 10, user: str = "",
         if arguments.get(file):
             arguments[file] = os.path.abspath(arguments[file])
     database._arguments = arguments
-    if warning:
-        warn(warning, ConnectWarning)
     return database
 
 

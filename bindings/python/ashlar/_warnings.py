@@ -21,14 +21,6 @@ class TransactionWarning(UserWarning):
     """A transaction interferes with itself."""
 
 
-class PathWarning(UserWarning):
-    """A database is created at a path that was probably not meant as a folder."""
-
-
-class ConnectWarning(UserWarning):
-    """An option of connect() that guards data has no effect."""
-
-
 class ComparisonWarning(UserWarning):
     """A value in a filter or update does not compare in the database as it does in Python."""
 

@@ -94,20 +94,7 @@ Ref open_memory(PyObject* self, PyObject* arguments) {
   return attach_database(self, block_key, false, [&] { return Database::memory(options); });
 }
 
-// The warning of the connect() that this thread is in.
-thread_local std::string* option_warning = nullptr;
-
-// A later one comes from inside a call, where no Python code may run [PY-1].
-void report_unused_option(LogLevel /*level*/, std::string_view message) {
-  if (!message.starts_with("log_archive has no effect")) return;
-  if (option_warning != nullptr) {
-    *option_warning = message;
-  } else {
-    std::fprintf(stderr, "ashlar: warning: %s\n", std::string(message).c_str());
-  }
-}
-
-// Returns the folder or the URL without its password, and a warning or "".
+// Returns the folder or the URL without its password.
 Ref connect_database(PyObject* self, PyObject* arguments) {
   const char *target, *user, *password, *ca_file, *certificate_file, *key_file;
   PyObject *settings, *lock_wait, *timeout, *block_key;
@@ -122,13 +109,8 @@ Ref connect_database(PyObject* self, PyObject* arguments) {
                          key_file};
   options.database.lock_wait = to_duration(lock_wait, "lock_wait");
   if (password != nullptr) options.password = password;
-  options.database.logger = report_unused_option;
-  std::string warning;
-  const auto forget = [](const std::string* /*own*/) { option_warning = nullptr; };
-  const std::unique_ptr<std::string, decltype(forget)> collecting(option_warning = &warning);
   attach_database(self, block_key, true, [&] { return Database::connect(target, options); });
-  const Ref path = make_str(handle_of(self).open_connection().database->path());
-  return Ref(PyTuple_Pack(2, path.get(), make_str(warning).get()));
+  return make_str(handle_of(self).open_connection().database->path());
 }
 
 Ref set_hooks(PyObject* self, PyObject* arguments) {

@@ -1,6 +1,5 @@
 // Indexes, backups, verification and statistics. None of these is part of a transaction.
 #include "ashlar/batch_job.h"
-#include "ashlar/path.h"
 #include "convert.h"
 #include "handle.h"
 #include "json.h"
@@ -113,11 +112,6 @@ Ref is_outdated(PyObject* self, PyObject*) {
   return Ref::boolean(run_on_database(self, [](Database& of) { return of.is_outdated(); }));
 }
 
-Ref check_path(PyObject*, PyObject* path_object) {
-  const std::string path = to_string(path_object);
-  return make_str(check(run_on_folder([&] { return check_folder_path(path); })));
-}
-
 Ref list_folder(PyObject*, PyObject* folder_object) {
   const std::string folder = to_string(folder_object);
   return make_list(check(run_on_folder([&] { return list_backups(folder); })), make_backup_info);
@@ -137,13 +131,8 @@ Ref restore(PyObject*, PyObject* arguments) {
   RestoreOptions options{.log_archive = log_archive};
   if (number != Py_None) options.number = to_count(number, "number");
   if (until_us != Py_None) options.to_us = to_count(until_us, "until");
-  std::string warning;
-  const Logger keep = [&](LogLevel, std::string_view message) {
-    warning.append(warning.empty() ? "" : "; ").append(message);
-  };
-  const RestoreReport report = check(run_on_folder(
-      [&] { return restore_backup_with_logger(folder, destination, options, keep); }));
-  return make_record(make_backup_info(report.backup), make_str(warning));
+  return make_backup_info(
+      check(run_on_folder([&] { return restore_backup(folder, destination, options); })).backup);
 }
 
 }  // namespace
@@ -169,7 +158,6 @@ Methods maintenance_methods() {
 
 Methods maintenance_functions() {
   return {
-      method<check_path>("check_folder_path", METH_O),
       method<list_folder>("list_backups", METH_O),
       method<verify_folder>("verify_backups", METH_O),
       method<restore>("restore_backup"),

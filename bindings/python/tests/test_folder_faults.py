@@ -12,7 +12,6 @@ import subprocess
 import tempfile
 import threading
 import time
-import warnings
 from pathlib import Path
 
 import pytest
@@ -183,13 +182,16 @@ def test_a_guest_that_is_stopped_in_a_query_does_not_keep_the_holder_from_closin
         assert not closer.is_alive()
 
 
-def test_a_guest_looks_at_each_new_holder(tmp_path, capfd):
+def test_a_guest_looks_at_each_new_holder(tmp_path):
     archive = {"log_archive": tmp_path / "archive"}
     first, guest = connect(tmp_path / "db", **archive), connect(tmp_path / "db", **archive)
     first.close()
-    with guest, connect(tmp_path / "db"):
+    with guest:
+        with connect(tmp_path / "db") as holder:
+            with pytest.raises(ashlar.InvalidArgumentError, match="log_archive has no effect"):
+                guest["k"] = 1
+            assert "k" not in holder
         guest["k"] = 1
-    assert "log_archive has no effect" in capfd.readouterr().err
 
 
 def test_a_replica_does_not_take_an_applications_folder(tmp_path, start_server, monkeypatch):
@@ -425,12 +427,10 @@ def test_no_write_is_lost_if_the_earlier_release_removes_the_lock(tmp_path, dura
         assert not set(written) - set(db.keys()) and db.verify() == []
 
 
-def test_a_log_archive_without_effect_warns(tmp_path, start_server):
-    with warnings.catch_warnings():
-        warnings.simplefilter("error")
-        holder = connect(tmp_path / "db", log_archive=tmp_path / "archive")
-        connect(tmp_path / "db", log_archive=f"{tmp_path}/archive/").close()
+def test_a_log_archive_without_effect_is_refused(tmp_path, start_server):
+    holder = connect(tmp_path / "db", log_archive=tmp_path / "archive")
+    connect(tmp_path / "db", log_archive=f"{tmp_path}/archive/").close()
     for target in holder.path, url_of(start_server()):
-        with pytest.warns(ashlar.ConnectWarning, match="log_archive has no effect"):
-            connect(target, log_archive=tmp_path / "other").close()
+        with pytest.raises(ashlar.InvalidArgumentError, match="log_archive has no effect"):
+            connect(target, log_archive=tmp_path / "other")
     holder.close()

@@ -153,14 +153,17 @@ def test_a_forked_child_and_a_commit_at_exit_do_not_warn(tmp_path):
     assert ashlar.open(tmp_path).keys() == ["a", "b"]
 
 
-def test_a_url_is_refused_and_an_address_warns(tmp_path, monkeypatch, capfd):
+def test_a_url_or_an_address_is_refused(tmp_path, monkeypatch, capfd):
     monkeypatch.chdir(tmp_path)
     for convert in str, os.fsencode, pathlib.Path:
         with pytest.raises(ashlar.InvalidArgumentError, match="is a URL.*Redis client"):
             ashlar.open(convert("redis://127.0.0.1:6479"))
     assert os.listdir() == []
     for path in ":memory:", "127.0.0.1:6479":
-        with one_warning("local folder", ashlar.PathWarning):
-            ashlar.open(path)["k"] = 1
-        assert ashlar.open(path)["k"] == 1
+        for call in ashlar.open, ashlar.connect:
+            with pytest.raises(ashlar.InvalidArgumentError, match=r"memory\(\)|redis://HOST:PORT"):
+                call(path)
+        assert not os.path.exists(path)
+        ashlar.open(f"./{path}")["k"] = 1
+        assert ashlar.open(path)["k"] == ashlar.connect(path)["k"] == 1
     assert capfd.readouterr().err == ""

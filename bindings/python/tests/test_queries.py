@@ -150,14 +150,32 @@ def test_backup_and_restore(users, tmp_path):
             assert dict(restored) == expected
 
 
-def test_restore_warns_if_the_log_may_end_early(tmp_path):
+def test_a_restore_that_may_lack_commits_is_refused(tmp_path):
+    def restore(**options):
+        return ashlar.restore_backup(tmp_path / "backups", tmp_path / "copy", **options)
+
     with ashlar.open(tmp_path / "db", log_archive=tmp_path / "log") as db:
         db.backup(tmp_path / "backups")
         db["b"] = 1
-        with pytest.warns(RuntimeWarning, match="may end before") as caught:
-            ashlar.restore_backup(tmp_path / "backups", tmp_path / "copy", until=datetime.now(),
-                                  log_archive=tmp_path / "log")
-    assert caught[0].filename == __file__
+    with pytest.raises(ashlar.InvalidArgumentError, match="only up to a time"):
+        restore(log_archive=tmp_path / "log")
+    with pytest.raises(ashlar.InvalidArgumentError, match="may end before") as caught:
+        restore(until=datetime.now(), log_archive=tmp_path / "log")
+    assert not list(tmp_path.glob("copy*"))
+    restore(until=datetime.fromisoformat(str(caught.value).split()[-1]),
+            log_archive=tmp_path / "log")
+    assert ashlar.open(tmp_path / "copy").keys() == ["b"]
+
+
+def test_a_restore_among_several_databases_needs_a_number(tmp_path):
+    for name in "ab":
+        with ashlar.open(tmp_path / name) as db:
+            db[name] = 1
+            db.backup(tmp_path / "backups")
+    with pytest.raises(ashlar.InvalidArgumentError, match="several databases; give the number"):
+        ashlar.restore_backup(tmp_path / "backups", tmp_path / "copy")
+    ashlar.restore_backup(tmp_path / "backups", tmp_path / "copy", number=1)
+    assert ashlar.open(tmp_path / "copy").keys() == ["a"]
 
 
 def test_restore_to_a_point_in_time(tmp_path):
