@@ -30,7 +30,10 @@ extern Record record; extern int number;
 void use(const auto&...) {}
 """
 RIGHT = [
-    'auto r = db->exists("k"); if (!r) return; if (r && *r) return',
+    'auto r = db->exists("k"); if (!r.ok()) return; if (*r) return',
+    'auto n = db->count("a"); if (!n) return; if (auto value = db->get("k")) use(*value)',
+    'use(db->prefix("a", {.reverse = number > 0}), db->keys("a", {true, 2}))',
+    'RangeOptions how; how.reverse = !how.reverse; if (how.reverse == record.flag) return',
     'if (db->exists("k").value() || db->get("k") || db->set("k", "v")) return',
     'use(tx.prefix("a", true, 2), tx.range("a", {}, {}, 2), tx.keys("a", record.flag))',
     'std::atomic<bool> flag; std::atomic<int> n; use(tx.prefix("a", flag), db->increment("k", n))',
@@ -51,7 +54,13 @@ RIGHT = [
     'auto cats = db->prefix("a"); for (Entry cat : cats | std::views::take(2)) use(cat)',
     'use(std::ranges::take_view<KeyRange>(db->keys("a"), 2).base().status())',
 ]
-WARNED = {
+EXPLAINED = {
+    'auto r = db->exists("k"); if (r) return': ".value()",
+    'const auto r = tx.insert("k", "v"); use(!r)': ".ok()",
+    'if (auto swapped = db->compare_and_set("k", "a", "b")) return': ".value()",
+    'use(db->prefix("cat:", {1}))': "not a limit",
+    'use(db->keys("cat:", {.reverse = number}))': "not a limit",
+    'Update().upsert(60)': "not a limit or a TTL",
     'if (db->exists("k")) return': ".value()",
     'if (!db->insert("k", "v")) return': ".value()",
     'while (tx.compare_and_set("k", "a", "b")) return': ".value()",
@@ -75,7 +84,61 @@ REFUSED = [
     'use(db->get(0))', 'use(tx.get(0, &s))', 'use(db->del(0))', 'use(db->range("a", nullptr))',
     'use(tx.update(0, Update()))', 'use(QueryOptions{.sort = {"age", 0}})',
 ]
-FIRST_LINE = PRELUDE.count("\n") + 1
+DOCUMENTS_PRELUDE = """
+#include <ashlar/ashlar.h>
+using namespace ashlar; using namespace std::chrono_literals;
+extern Db db; extern Tx tx; extern DbSnapshot moment; extern DbBatch batch; extern int number;
+"""
+# For each kind of argument, a right value and wrong ones. A value, filter or patch of a type
+# without a JSON form fails in a template; see test_a_mistake_gets_one_message.
+ARGUMENTS = {
+    "text": ['"a"', "0", "number", "nullptr", "true", "'a'", "std::nullopt", '{"a", "b"}'],
+    "keys": ['{"a", "b"}', "1", '"a"', "{1, 2}"],
+    "json": ['{{"a", 1}}'],
+    "amount": ["2", "0.5", '"1"', "1s"],
+    "when": ["1s", "60", "1.5s", '"1s"'],
+    "batch": ["batch", '"a"', "1"],
+    "body": ["[](Tx&) {}"],
+    "write": ["{.ttl = 1s}", "60", "1s", "{.ttl = 60}", "{.expires = 1s}", "{.durability = 1}"],
+    "patch": ["{.upsert = true}", "true", "{1}", "{.upsert = number}", "{.ttl = 60}"],
+    "scan": ["{.limit = 2}", "2", "true", "{1}", "{number}", "{.reverse = 1}", "{.limit = -1}",
+             "{.limit = 1.5}", '{.reverse = "no"}', "{.start = 1}"],
+    "query": ['{.sort = {"a"}}', "2", '"a"', "{.sort = {1}}", "{.limit = -1}", '{.skip = "1"}',
+              '{.order = {"a"}}', "{.fields = {1}}"],
+    "grouping": ['{.by = {"a"}}', '"a"', "{.by = {1}}", '{.values = {"a"}}'],
+    "index": ['{.fields = {"a"}}', '"a"', "{.fields = {1}}", "{.uniq = true}"],
+    "job": ['{.job = "a"}', '"a"', "{.job = 1}", '{.name = "a"}'],
+    "transaction": ["{.read_only = true}", "true", "{.isolation = 1}", "{.age_limit = 60}"],
+    "feed": ['{.prefix = "a"}', "1", "{.after = 1}", '{.since = "a"}'],
+    "open": ["{.read_only = true}", "true", "{.lock_wait = 60}", "{.create = true}"],
+    "connect": ["{.timeout = 1s}", '"a"', "{.timeout = 60}", "{.read_only = true}"],
+    "memory": ["{.size_limit = 1U << 24U}", '"a"', "{.limit = 1}"],
+}
+CALLS = [
+    *(f"db.{name}(text)" for name in ("get", "get_collection", "exists", "ttl", "count",
+                                      "savepoint", "rollback_to", "drop_index", "rebuild_index",
+                                      "remove_batch_job")),
+    *(f"db.{name}(text scan)" for name in ("keys", "prefix", "values")),
+    *(f"db.{name}(text json query)"
+      for name in ("find", "find_one", "count_where", "explain", "delete_where")),
+    *(f"db.{name}(text text json query)" for name in ("count_by", "distinct")),
+    *(f"db.{name}(text json json query)" for name in ("update_one", "update_where")),
+    *(f"{name}(text json write)" for name in ("db.set", "db.add", "db.insert", "batch.set")),
+    *(f"db.{name}(text write)" for name in ("del", "persist")),
+    *(f"{name}(text text)" for name in ("db.get_path", "db.count_range", "batch.del_range")),
+    *(f"db.{name}()" for name in ("commit", "rollback", "snapshot", "indexes", "batch_jobs",
+                                  "database", "close")),
+    *(f"batch.{name}()" for name in ("clear", "empty", "size", "bytes")),
+    *(f"tx.{name}()" for name in ("commit", "rollback", "is_open", "transaction")),
+    "db.get_many(keys)", "db.range(text text scan)", "db.group(text grouping json query)",
+    "db.del_range(text text write)", "db.write(batch write)", "db.increment(text amount write)",
+    "db.compare_and_set(text json json write)", "db.patch(text json patch)",
+    "db.expire(text when write)", "db.transact(body transaction)", "db.begin(transaction)",
+    "db.begin_transaction(transaction)", "db.changes(feed)", "db.create_index(text index json)",
+    "db.update_where_in_batches(text json json job)", "db.delete_where_in_batches(text json job)",
+    "moment.changes(text)", "batch.del(text)", "ashlar::open(text open)",
+    "ashlar::connect(text connect)", "ashlar::memory(memory)",
+]
 
 
 @pytest.fixture(params=["g++", "clang++-22"])
@@ -92,26 +155,50 @@ def diagnose(request):
     return compiled
 
 
-def program(statements):
-    return PRELUDE + "".join(f"void f{at}() {{ {each}; }}\n" for at, each in enumerate(statements))
+def program(statements, prelude=PRELUDE):
+    return prelude + "".join(f"void f{at}() {{ {each}; }}\n" for at, each in enumerate(statements))
 
 
-def messages(output, kind):
+def messages(output, kind, prelude=PRELUDE):
     """Maps the number of a statement to what the compiler says at its line."""
-    return {int(line) - FIRST_LINE: text
+    return {int(line) - prelude.count("\n") - 1: text
             for line, text in re.findall(rf"^<stdin>:(\d+):\d+: {kind}: (.*)", output, re.M)}
 
 
-def test_only_likely_mistakes_get_a_warning(diagnose):
-    output = diagnose(program([*WARNED, *RIGHT]), "-Wno-sign-conversion")
-    warnings = messages(output, "warning")
-    assert len(re.findall("warning:|error:", output)) == len(WARNED), output
-    assert [each for at, (each, advice) in enumerate(WARNED.items())
-            if advice not in warnings.get(at, "")] == []
+def test_right_programs_compile_without_a_warning(diagnose):
+    assert diagnose(program(RIGHT), "-Wno-sign-conversion") == ""
 
 
-def test_one_macro_turns_the_warnings_off(diagnose):
-    assert diagnose(program(WARNED), "-DASHLAR_NO_USAGE_WARNINGS") == ""
+def test_a_mistake_is_an_error_that_gives_the_right_spelling(diagnose):
+    output = diagnose(program(EXPLAINED))
+    errors = messages(output, "error")
+    assert len(re.findall("warning:|error:", output)) == len(EXPLAINED), output
+    assert [each for at, (each, advice) in enumerate(EXPLAINED.items())
+            if advice not in errors.get(at, "")] == []
+
+
+def mistakes_in(call):
+    """The call with one more argument, and with each wrong value in place of each argument."""
+    name, arguments = re.fullmatch(r"(.*?)\((.*)\)", call).groups()
+    kinds = arguments.split()
+    right = [ARGUMENTS[kind][0] for kind in kinds]
+    lists = [[*right, "1"]] + [[*right[:at], wrong, *right[at + 1:]]
+                               for at, kind in enumerate(kinds) for wrong in ARGUMENTS[kind][1:]]
+    return [f"(void){name}({', '.join(each)})" for each in [right, *lists]]
+
+
+def test_each_mistyped_or_extra_argument_of_each_call_is_refused(diagnose):
+    declared = re.findall(r"^(?:  |inline )(?:\[\[nodiscard]] )?(?!return|explicit)\w\S* (\w+)\(",
+                          "".join(re.sub(r"(?ms)^ (private|protected):.*?^};|^struct On.*?^};", "",
+                                         (INCLUDE / "ashlar" / name).read_text())
+                                  for name in ("ashlar.h", "document_calls.h")), re.M)
+    assert set(declared) - set(re.findall(r"(\w+)\(", " ".join(CALLS))) == set()
+    statements = [mistakes_in(call) for call in CALLS]
+    flat = [each for of_call in statements for each in of_call]
+    output = diagnose(program(flat, DOCUMENTS_PRELUDE), "-w")
+    refused = {flat[at] for at in messages(output, "error", DOCUMENTS_PRELUDE)}
+    assert [right for right, *_ in statements if right in refused] == []
+    assert [each for _, *wrong in statements for each in wrong if each not in refused] == []
 
 
 def test_what_is_not_text_is_refused(diagnose):
@@ -125,6 +212,8 @@ def test_what_is_not_text_is_refused(diagnose):
     ("ashlar", "", ["-fno-exceptions"], "needs exceptions"),
     ("database", "ashlar::Status s = db.transact([](auto& tx) { (void)tx.del(\"k\"); });", [],
      "must return a Status"),
+    ("ashlar", "struct S {}; ashlar::memory().set(\"k\", S());", [], "no JSON form"),
+    ("ashlar", "ashlar::memory().set(\"k\", 0.1L);", [], "cast it to double"),
     ("key", "ashlar::make_key(\"price\", 1.5);", [], "a text, an integer or a time"),
 ])
 def test_a_mistake_gets_one_message(diagnose, header, body, flags, advice):

@@ -44,5 +44,8 @@ set_target_properties(call_runner PROPERTIES UNITY_BUILD ON)
 ashlar_test(application_header)
 target_link_libraries(application_header_test PRIVATE ashlar_connect ashlar_bulk GTest::gmock
   nlohmann_json::nlohmann_json)
+ashlar_test(value_properties)
+target_link_libraries(value_properties_test PRIVATE ashlar_connect ashlar_bulk
+  nlohmann_json::nlohmann_json)
 ashlar_test(lifetimes IN threaded_tests)
 target_link_libraries(lifetimes_test PRIVATE ashlar_connect)

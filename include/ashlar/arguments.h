@@ -75,14 +75,16 @@ class OptionalText : public std::optional<std::string_view> {
   OptionalText(std::nullptr_t) = delete;  // write std::nullopt for an absent key
 };
 
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wc++26-extensions"  // the reason of a deleted function
+
 // A bool.
 class Flag {
  public:
   constexpr Flag(bool is_set = false) : is_set_(is_set) {}
   template <typename T>
     requires std::is_scalar_v<T> && std::is_convertible_v<T, bool>
-  ASHLAR_USAGE_WARNING("this argument is a bool, such as reverse or upsert, not a limit or a TTL")
-  constexpr Flag(T is_set) : is_set_(static_cast<bool>(is_set)) {}
+  Flag(T is_set) = delete ("write true or false: this is reverse or upsert, not a limit or a TTL");
   template <ClassFor<bool> T>
   constexpr Flag(T&& is_set) : is_set_(std::forward<T>(is_set)) {}
 
@@ -98,16 +100,31 @@ class Integer {
   constexpr Integer(int64_t value = 0) : value_(value) {}
   template <typename T>
     requires std::is_floating_point_v<T>
-  ASHLAR_USAGE_WARNING("this argument is an integer, and loses its fraction")
-  constexpr Integer(T value) : value_(static_cast<int64_t>(value)) {}
+  Integer(T value) = delete ("write an integer: a counter has no fraction");
   template <ClassFor<int64_t> T>
-  constexpr Integer(T&& value) : value_(std::forward<T>(value)) {}
+  constexpr Integer(T&& value) : value_(whole(std::forward<T>(value))) {}
 
   constexpr operator int64_t() const { return value_; }
 
  private:
+  template <typename T>
+  static constexpr int64_t whole(T&& value) {
+    if constexpr (requires { value.is_number_unsigned(); }) {  // a Json, which would be cast
+      constexpr double kLimit = 0x1p63;
+      const double rough = value.is_number() ? value.template get<double>() : kLimit;
+      const bool fits = value.is_number_unsigned()
+                            ? value.template get<uint64_t>() <= INT64_MAX
+                            : value.is_number_integer() || (rough >= -kLimit && rough < kLimit &&
+                                                            value == static_cast<int64_t>(rough));
+      if (!fits) refuse("the amount must be an integer of 64 bits");
+    }
+    return std::forward<T>(value);
+  }
+
   int64_t value_;
 };
+
+#pragma GCC diagnostic pop
 
 template <typename T>
 concept OtherKeyRange = !std::is_convertible_v<T, const std::vector<std::string_view>&> &&

@@ -1,17 +1,9 @@
-// What the public headers require of the compiler, and the switch for their warnings.
+// What the public headers require of the compiler.
 #pragma once
 
 // After #error the compiler would go on to report every use of C++23. A missing file stops it.
 #if __cplusplus < 202302L
 #include "Ashlar needs C++23: compile with -std=c++23"
-#endif
-
-// Marks a call that compiles, but rarely means what it says. Define ASHLAR_NO_USAGE_WARNINGS to
-// turn all of these warnings off.
-#ifdef ASHLAR_NO_USAGE_WARNINGS
-#define ASHLAR_USAGE_WARNING(advice)
-#else
-#define ASHLAR_USAGE_WARNING(advice) [[deprecated(advice)]]
 #endif
 
 // Marks an internal class inside a public one, so that its symbols are not exported.

@@ -24,6 +24,8 @@ constexpr bool has_json_form() {
   static_assert(kConverts,
                 "this type has no JSON form: see NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE for a struct, "
                 "and ashlar::Time for a time");
+  static_assert(!std::is_same_v<T, long double>,
+                "a long double would lose digits: cast it to double");
   return kConverts;
 }
 

@@ -21,7 +21,7 @@ namespace ashlar {
 
 struct PatchOptions {
   // An absent key counts as {}. Otherwise it throws kNotFound.
-  bool upsert = false;
+  argument_internal::Flag upsert = false;
   std::optional<Durability> durability{};
   // For a key that the upsert creates.
   std::chrono::milliseconds ttl{0};

@@ -84,13 +84,13 @@ std::string dump(const AnyJson& document) {
                               " deep; flatten it, or store the deep part as a string");
   }
   const auto is_lost = [](const AnyJson& value, const AnyJson& /*same*/) {
-    return value.is_discarded() ||
+    return value.is_discarded() || value.is_binary() ||
            (value.is_number_float() && !std::isfinite(value.template get<double>()));
   };
   if (const auto path = find_scalar(document, document, is_lost)) {
     argument_internal::refuse(
-        "JSON cannot hold a NaN, an infinity or the result of a failed parse; replace the value "
-        "at $" +
+        "JSON cannot hold a NaN, an infinity, binary data or the result of a failed parse; "
+        "replace the value at $" +
         *path);
   }
   return document.dump();

@@ -11,6 +11,8 @@
 #include <string>
 #include <string_view>
 
+#include "ashlar/arguments.h"
+
 namespace ashlar {
 
 class Env;  // all access to files, clock and randomness; see Options::env
@@ -135,7 +137,7 @@ struct ReadOptions {
 
 struct RangeOptions {
   // Last entry first.
-  bool reverse = false;
+  argument_internal::Flag reverse = false;
   // At most this many entries.
   uint64_t limit = UINT64_MAX;
   const Snapshot* snapshot = nullptr;

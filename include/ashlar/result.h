@@ -26,16 +26,18 @@ class [[nodiscard]] Result {
   }
 
   bool ok() const noexcept { return value_.has_value(); }
-  // Whether the call succeeded, whatever its value is.
+  // Whether the call succeeded, whatever its value is. It does not compile where it would be taken
+  // for the answer: on a Result<bool>, or on a number or an optional that is not kept.
   explicit operator bool() const& noexcept { return ok(); }
-  ASHLAR_USAGE_WARNING(
-      "this tests whether the call succeeded, not its answer: write .value() for the answer, or "
-      ".ok() for success")
-  explicit operator bool() const&& noexcept
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wc++26-extensions"  // the reason of a deleted function
+  explicit operator bool() const&
+    requires std::is_same_v<T, bool>
+  = delete ("write .value() for the answer, or .ok() for the call's success");
+  explicit operator bool() const&&
     requires(std::is_arithmetic_v<T> || requires(T value) { value.has_value(); })
-  {
-    return ok();
-  }
+  = delete ("write .value() for the answer, or .ok() for the call's success");
+#pragma GCC diagnostic pop
   const Status& status() const& noexcept { return status_; }
   Status status() && noexcept { return std::move(status_); }
 

@@ -31,6 +31,10 @@ Status add_change(const ashlar_change& change, Update* update) {
   const bool takes_json = kind != ASHLAR_CHANGE_UNSET && kind != ASHLAR_CHANGE_UPSERT;
   if (takes_path && path == nullptr) return null_argument("the path of a change");
   if (takes_json && json == nullptr) return null_argument("the json of a change");
+  if (!takes_path && !optional_text(path).empty() && optional_text(path) != "$")
+    return Status::invalid_argument("this kind of change takes no path; give NULL");
+  if (!takes_json && !optional_text(json).empty())
+    return Status::invalid_argument("this kind of change takes no json; give NULL");
   if (kind == ASHLAR_CHANGE_SET) update->set(path, json);
   if (kind == ASHLAR_CHANGE_UNSET) update->unset(path);
   if (kind == ASHLAR_CHANGE_INCREMENT) update->increment(path, json);

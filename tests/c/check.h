@@ -37,5 +37,6 @@ void run_transaction_tests(void);
 void run_document_tests(void);
 void run_maintenance_tests(void);
 void run_misuse_tests(void);
+void run_property_tests(void);
 
 #endif

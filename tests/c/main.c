@@ -90,5 +90,6 @@ int main(int argc, char** argv) {
   run_document_tests();
   run_maintenance_tests();
   run_misuse_tests();
+  run_property_tests();
   return 0;
 }
