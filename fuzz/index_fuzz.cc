@@ -27,7 +27,7 @@ void check_entry(const Index& index, const DocumentEntries::Entry& made) {
   ASHLAR_CHECK(values.ok() && values->size() == index.field_count());
   std::string again;
   for (std::size_t field = 0; field < values->size(); ++field) {
-    append_order_key((*values)[field], index.descending(field), &again);
+    append_order_key((*values)[field], index.descending(field), &again, index.times());
   }
   ASHLAR_CHECK(again == entry->values);
   ASHLAR_CHECK(index.describe_values(entry->values).ends_with(")"));

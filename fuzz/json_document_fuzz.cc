@@ -28,6 +28,8 @@ void check_value(const JsonValue& value) {
   const auto again = parse_json(text);
   ASHLAR_CHECK(again.ok());
   ASHLAR_CHECK(to_json(*again) == text && compare_json(*again, value) == 0);
+  const JsonValue standard = with_standard_times(value);
+  ASHLAR_CHECK(!has_nonstandard_time(standard) && has_time(standard) == has_time(value));
   for (const bool descending : {false, true}) {
     const std::string key = order_key(value, descending);
     std::string_view left = key;
@@ -136,7 +138,9 @@ void check_key(std::string_view bytes, bool descending) {
   const std::string_view taken = bytes.substr(0, bytes.size() - left.size());
   const auto text = descending ? std::nullopt : text_in_order_key(bytes);
   if (text) ASHLAR_CHECK(value->as_text() == *text);
-  ASHLAR_CHECK(order_key(*value, descending) == taken);
+  std::string again;
+  append_order_key(*value, descending, &again, TimeOrder::kText);
+  ASHLAR_CHECK(again == taken);
 }
 
 }  // namespace

@@ -61,12 +61,16 @@ class IndexUpgradeTest : public testing::Test {
 
   // The planner's choice and every ready index that can serve give the right keys.
   static void expect_right_answers(const Database& database) {
-    const std::map<std::string, Strings> answers = {
-        {"id > 0", {"d:1", "d:2", "d:3"}},     {"sales.2023 = 10", {"d:1"}},
-        {"sales.2023 exists", {"d:1", "d:2"}}, {"gone is not null", {"d:2"}},
-        {"not gone is null", {"d:1", "d:2"}},  {"rows.sku = null", {"d:3"}},
-        {"any rows (sku != 'x')", {"d:3"}},    {"id is double", {"d:3"}},
-        {"code.0 = 'x'", {"d:1", "d:2"}}};
+    const std::map<std::string, Strings> answers = {{"id > 0", {"d:1", "d:2", "d:3"}},
+                                                    {"sales.2023 = 10", {"d:1"}},
+                                                    {"sales.2023 exists", {"d:1", "d:2"}},
+                                                    {"gone is not null", {"d:2"}},
+                                                    {"not gone is stored null", {"d:1", "d:2"}},
+                                                    {"not gone is null", {"d:2"}},
+                                                    {"rows.sku = null", {"d:3"}},
+                                                    {"any rows (sku != 'x')", {"d:3"}},
+                                                    {"id is double", {"d:3"}},
+                                                    {"code.0 = 'x'", {"d:1", "d:2"}}};
     Strings plans = {""};
     for (const std::string& name : names_in_state(database, IndexState::kReady)) {
       plans.push_back("index " + name);

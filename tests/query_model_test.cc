@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "api/database_internals.h"
 #include "ashlar/database.h"
 #include "env/sim/sim_env.h"
 #include "support/expect.h"
@@ -57,6 +58,7 @@ class QueryModel {
     auto opened = Database::open("/db", options);
     ASSERT_OK(opened);
     database_ = std::move(opened).value();
+    has_text_index_ = false;
   }
 
   std::string random_key() {
@@ -192,12 +194,20 @@ class QueryModel {
         {.fields = {"e-mail"}},
         {.fields = {"s", descending("b")}, .collation = "en-u-ks-level1"},
         {.fields = {"tags"}, .where = "b % 2 = 0"},
+        {.fields = {"a"}, .where = R"(b >= "2026-05-04T08:00:00Z")"},
+        {.fields = {"b"}, .where = R"(b >= "2026-05-04")"},
+        {.fields = {"a"}, .where = R"(b is null or s contains "p")"},
+        {.fields = {descending("b")}},
     };
     const std::size_t kind = random_.below(kinds.size());
     const std::string name = "i" + std::to_string(kind);
     // The number of intersections to check grows with the square of the indexes.
     constexpr std::size_t kMaximumLiveIndexes = 10;
     if (indexes_.size() == kMaximumLiveIndexes || !indexes_.insert(name).second) return;
+    // Some are made as by release 0.6.0, and converted at the next opening.
+    const bool is_text = random_.one_in(3);
+    has_text_index_ = has_text_index_ || is_text;
+    DatabaseInternals::indexes(*database_).set_shards(is_text);
     ASSERT_OK(database_->create_index(name, kinds[kind]));
   }
 
@@ -362,7 +372,8 @@ class QueryModel {
       if (found.rows.empty()) break;
       for (const auto& key : keys_of(found)) keys.push_back(key);
       page.after = found.token;
-      if (random_.one_in(200)) open();
+      // A conversion may change the order of an index, and its tokens are refused then.
+      if (random_.one_in(200) && !has_text_index_) open();
     }
     // The planner may choose another plan for a page than for all; documents then come in another
     // order, but each once.
@@ -449,6 +460,7 @@ class QueryModel {
   std::map<std::string, ModelEntry> model_;
   std::set<std::string> indexes_;
   uint64_t plans_run_ = 0;
+  bool has_text_index_ = false;
 };
 
 TEST(QueryModel, EveryPlanGivesTheAnswersOfTheModel) {

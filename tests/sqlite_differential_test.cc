@@ -232,7 +232,7 @@ class Differential {
       case 1:
         return {field + " = null", "(" + sql_class(field) + " = 0)"};
       case 2:
-        return {field + " is null", "(" + sql_type(field) + " IS 'null')"};
+        return {field + " is null", "(" + sql_value(field) + " IS NULL)"};
       case 3: {
         const bool value = random_.one_in(2);
         return {field + (value ? " = true" : " = false"),

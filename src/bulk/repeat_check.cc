@@ -62,7 +62,7 @@ template <typename Test>
 bool any_changed_member(const JsonValue& before, const JsonValue& after, const Test& test) {
   return after.is_object() && std::ranges::any_of(after.as_object(), [&](const auto& member) {
            const JsonValue* const old = before.find(member.name);
-           return (old == nullptr || compare_json(*old, member.value) != 0) &&
+           return (old == nullptr || compare_json(*old, member.value, TimeOrder::kText) != 0) &&
                   test(member.name, member.value);
          });
 }

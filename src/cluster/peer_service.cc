@@ -63,8 +63,9 @@ Status PeerService::serve(Peer& peer, const Hello& hello, const net::Accepted& f
 Status PeerService::admit_member(const Hello& hello) const {
   ASHLAR_TRY_ASSIGN(const replication::Versions versions, hello.versions());
   ASHLAR_TRY(check_member(hello));
-  ASHLAR_TRY(
-      view_.context.directory.learn_node(hello.from, hello.address, versions, hello.profile));
+  NodeProfile profile = hello.profile;
+  profile.is_older = hello.release.starts_with("0.6.");
+  ASHLAR_TRY(view_.context.directory.learn_node(hello.from, hello.address, versions, profile));
   ASHLAR_TRY(check_versions(hello, hello.meta_index));
   // A node that has joined gets the version before any data.
   return view_.context.require_format(versions.format);

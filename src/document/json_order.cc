@@ -72,21 +72,30 @@ std::weak_ordering compare_numbers(const JsonValue& a, const JsonValue& b) {
   return compare_with_double(a.as_uint(), b.as_double(), 0x1p64);
 }
 
-std::weak_ordering compare_arrays(const JsonValue::Array& a, const JsonValue::Array& b) {
+std::weak_ordering compare_strings(std::string_view a, std::string_view b, TimeOrder times) {
+  if (times == TimeOrder::kText || !(may_be_time(a) || may_be_time(b))) return a <=> b;
+  const auto time_a = restated_time(a);
+  const auto time_b = restated_time(b);
+  return (time_a ? *time_a : a) <=> (time_b ? *time_b : b);
+}
+
+std::weak_ordering compare_arrays(const JsonValue::Array& a, const JsonValue::Array& b,
+                                  TimeOrder times) {
   const std::size_t common = std::min(a.size(), b.size());
   for (std::size_t i = 0; i < common; ++i) {
-    if (const auto order = compare_json(a[i], b[i]); order != 0) return order;
+    if (const auto order = compare_json(a[i], b[i], times); order != 0) return order;
   }
   return a.size() <=> b.size();
 }
 
-std::weak_ordering compare_objects(const JsonValue::Object& a, const JsonValue::Object& b) {
+std::weak_ordering compare_objects(const JsonValue::Object& a, const JsonValue::Object& b,
+                                   TimeOrder times) {
   const auto sorted_a = sorted_members(a);
   const auto sorted_b = sorted_members(b);
   const std::size_t common = std::min(a.size(), b.size());
   for (std::size_t i = 0; i < common; ++i) {
     if (const auto order = sorted_a[i]->name <=> sorted_b[i]->name; order != 0) return order;
-    const auto order = compare_json(sorted_a[i]->value, sorted_b[i]->value);
+    const auto order = compare_json(sorted_a[i]->value, sorted_b[i]->value, times);
     if (order != 0) return order;
   }
   return a.size() <=> b.size();
@@ -94,13 +103,13 @@ std::weak_ordering compare_objects(const JsonValue::Object& a, const JsonValue::
 
 }  // namespace
 
-std::weak_ordering compare_json(const JsonValue& a, const JsonValue& b) {
+std::weak_ordering compare_json(const JsonValue& a, const JsonValue& b, TimeOrder times) {
   const int type = rank(a);
   if (const auto order = type <=> rank(b); order != 0) return order;
   if (a.is_number()) return compare_numbers(a, b);
-  if (a.is_string()) return a.as_text() <=> b.as_text();
-  if (a.is_array()) return compare_arrays(a.as_array(), b.as_array());
-  if (a.is_object()) return compare_objects(a.as_object(), b.as_object());
+  if (a.is_string()) return compare_strings(a.as_text(), b.as_text(), times);
+  if (a.is_array()) return compare_arrays(a.as_array(), b.as_array(), times);
+  if (a.is_object()) return compare_objects(a.as_object(), b.as_object(), times);
   return std::weak_ordering::equivalent;
 }
 

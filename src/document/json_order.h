@@ -2,8 +2,9 @@
 //
 // null < false < true < numbers < strings < arrays < objects. Numbers are compared by value,
 // whatever their kind (1 equals 1.0), exactly. Strings are compared by bytes, which for UTF-8 is
-// the order of code points. Arrays are compared element by element, then by length; objects by
-// their members sorted by name: first the first name, then its value, and so on; then by number.
+// the order of code points; a time stands for its standard form (time_order.h), except with
+// TimeOrder::kText. Arrays are compared element by element, then by length; objects by their
+// members sorted by name: first the first name, then its value, and so on; then by number.
 //
 // An index key begins with a byte for the type. All integers in it are big-endian.
 //
@@ -38,11 +39,13 @@
 
 #include "ashlar/result.h"
 #include "document/json_value.h"
+#include "document/time_order.h"
 
 namespace ashlar {
 
 // Values that compare equal are equal in every index and every query.
-std::weak_ordering compare_json(const JsonValue& a, const JsonValue& b);
+std::weak_ordering compare_json(const JsonValue& a, const JsonValue& b,
+                                TimeOrder times = TimeOrder::kInstant);
 inline bool comes_before(const JsonValue& a, const JsonValue& b) {
   return compare_json(a, b) < 0;
 }
@@ -50,12 +53,13 @@ inline bool comes_before(const JsonValue& a, const JsonValue& b) {
 // Appends bytes that sort as the values do, and are equal exactly if the values are. Encodings can
 // be put one behind the other: none is a prefix of another one. With `descending`, they sort the
 // other way round.
-void append_order_key(const JsonValue& value, bool descending, std::string* out);
-// The same for the string `text`.
+void append_order_key(const JsonValue& value, bool descending, std::string* out,
+                      TimeOrder times = TimeOrder::kInstant);
+// The same for the bytes of `text`, also if it is a time.
 void append_text_order_key(std::string_view text, bool descending, std::string* out);
 
 // Takes one encoding off the front of `*in`. Numbers come back by value, in the smallest kind that
-// holds them; the members of objects sorted by name.
+// holds them; the members of objects sorted by name; times in the form that the key has.
 //   kCorruption  it is none.
 Result<JsonValue> take_order_key(std::string_view* in, bool descending);
 // The string whose ascending key is in front of `in`, as a view of its bytes; nothing if another

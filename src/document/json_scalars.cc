@@ -119,9 +119,12 @@ bool read_scalars(std::string_view text, const WantedScalars& wanted, ScalarText
   return !reader.has_high_bytes() || simdjson::validate_utf8(text.data(), text.size());
 }
 
-void append_order_key(const ScalarText& scalar, bool descending, std::string* out) {
+void append_order_key(const ScalarText& scalar, bool descending, std::string* out,
+                      TimeOrder times) {
   if (scalar.kind == ScalarText::Kind::kString) {
-    append_text_order_key(scalar.text, descending, out);
+    const bool may_restate = times == TimeOrder::kInstant && may_be_time(scalar.text);
+    const auto time = may_restate ? restated_time(scalar.text) : std::nullopt;
+    append_text_order_key(time ? *time : scalar.text, descending, out);
   } else {
     append_order_key(value_of(scalar), descending, out);
   }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "document/json_path.h"
+#include "document/time_order.h"
 
 namespace ashlar {
 
@@ -54,6 +55,7 @@ bool read_scalars(std::string_view text, const WantedScalars& wanted, ScalarText
 
 // Appends the order key (json_order.h) of a scalar that read_scalars() found; that of null for a
 // missing one.
-void append_order_key(const ScalarText& scalar, bool descending, std::string* out);
+void append_order_key(const ScalarText& scalar, bool descending, std::string* out,
+                      TimeOrder times = TimeOrder::kInstant);
 
 }  // namespace ashlar

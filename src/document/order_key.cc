@@ -31,24 +31,24 @@ void append_text(std::string_view text, std::string* out) {
   out->append(text).append(2, '\0');
 }
 
-void append_ascending(const JsonValue& value, std::string* out);
+void append_ascending(const JsonValue& value, TimeOrder times, std::string* out);
 
-void append_array_key(const JsonValue::Array& elements, std::string* out) {
+void append_array_key(const JsonValue::Array& elements, TimeOrder times, std::string* out) {
   out->push_back(kArray);
-  for (const JsonValue& element : elements) append_ascending(element, out);
+  for (const JsonValue& element : elements) append_ascending(element, times, out);
   out->push_back(kEnd);
 }
 
-void append_object_key(const JsonValue::Object& members, std::string* out) {
+void append_object_key(const JsonValue::Object& members, TimeOrder times, std::string* out) {
   out->push_back(kObject);
   for (const JsonValue::Member* member : sorted_members(members)) {
     append_text(member->name, out);
-    append_ascending(member->value, out);
+    append_ascending(member->value, times, out);
   }
   out->push_back(kEnd);
 }
 
-void append_ascending(const JsonValue& value, std::string* out) {
+void append_ascending(const JsonValue& value, TimeOrder times, std::string* out) {
   switch (value.kind()) {
     case JsonValue::Kind::kNull:
       out->push_back(kNull);
@@ -56,14 +56,18 @@ void append_ascending(const JsonValue& value, std::string* out) {
     case JsonValue::Kind::kBool:
       out->push_back(value.as_bool() ? kTrue : kFalse);
       return;
-    case JsonValue::Kind::kString:
-      append_text(value.as_text(), out);
+    case JsonValue::Kind::kString: {
+      const std::string_view text = value.as_text();
+      const auto time =
+          times == TimeOrder::kInstant && may_be_time(text) ? restated_time(text) : std::nullopt;
+      append_text(time ? *time : text, out);
       return;
+    }
     case JsonValue::Kind::kArray:
-      append_array_key(value.as_array(), out);
+      append_array_key(value.as_array(), times, out);
       return;
     case JsonValue::Kind::kObject:
-      append_object_key(value.as_object(), out);
+      append_object_key(value.as_object(), times, out);
       return;
     default:
       append_number_key(value, out);
@@ -155,9 +159,9 @@ Result<JsonValue> take_value(KeyReader* reader, int depth) {
 
 }  // namespace
 
-void append_order_key(const JsonValue& value, bool descending, std::string* out) {
+void append_order_key(const JsonValue& value, bool descending, std::string* out, TimeOrder times) {
   const std::size_t start = out->size();
-  append_ascending(value, out);
+  append_ascending(value, times, out);
   if (descending) invert_from(start, out);
 }
 

@@ -10,14 +10,14 @@ namespace {
 // Nothing equals nothing alone.
 bool equal(const JsonValue* a, const JsonValue* b) {
   if (a == nullptr || b == nullptr) return a == b;
-  return compare_json(*a, *b) == 0;
+  return compare_json(*a, *b, TimeOrder::kText) == 0;
 }
 
 // Only numbers and strings have an order, each among themselves.
 bool less(const JsonValue* a, const JsonValue* b) {
   if (a == nullptr || b == nullptr) return false;
   const bool ordered = (a->is_number() && b->is_number()) || (a->is_string() && b->is_string());
-  return ordered && compare_json(*a, *b) < 0;
+  return ordered && compare_json(*a, *b, TimeOrder::kText) < 0;
 }
 
 bool compare(PathComparator comparator, const JsonValue* a, const JsonValue* b) {

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "ashlar/result.h"
+#include "document/time_order.h"
 
 namespace ashlar {
 
@@ -33,6 +34,11 @@ class Collation {
   // Text (UTF-8, whatever it may look like) whose bytes sort as the strings do by the rules, and
   // are equal if the rules say that the strings are.
   std::string sort_key(std::string_view text) const;
+  // The same, but with TimeOrder::kInstant times sort as their instants do.
+  std::string sort_key(std::string_view text, TimeOrder times) const {
+    const auto time = times == TimeOrder::kInstant ? restated_time(text) : std::nullopt;
+    return sort_key(time ? *time : text);
+  }
 
   // Whether strings that are equal for ignoring_case() have equal sort keys here too.
   bool ignores_case() const { return ignores_case_; }

@@ -1,6 +1,7 @@
 #include "filter/filter.h"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "document/json_order.h"
@@ -19,9 +20,10 @@ int class_of(const JsonValue& value) {
                            : static_cast<int>(value.kind());
 }
 
-bool compares(FilterOperator op, const JsonValue& value, const JsonValue& operand) {
+bool compares(FilterOperator op, const JsonValue& value, const JsonValue& operand,
+              TimeOrder times) {
   if (class_of(value) != class_of(operand)) return false;
-  const std::weak_ordering order = compare_json(value, operand);
+  const std::weak_ordering order = compare_json(value, operand, times);
   switch (op) {
     case FilterOperator::kEqual:
       return order == 0;
@@ -47,7 +49,10 @@ bool any_compares(FilterOperator op, const FilterNode& node, const JsonValue& op
                   const JsonValue& document, PathRoot root) {
   return visit_compared_values(
       document, node.path,
-      [&](const JsonValue* value) { return compares(op, value_or_null(value), operand); }, root);
+      [&](const JsonValue* value) {
+        return compares(op, value_or_null(value), operand, node.times);
+      },
+      root);
 }
 
 bool has_size(const JsonValue& value, const JsonValue& size) {
@@ -92,21 +97,46 @@ bool any_compared_value(const FilterNode& node, const JsonValue& document, PathR
       [&](const JsonValue* value) { return value != nullptr && predicate(*value); }, root);
 }
 
-// Whether each value of `list`, which is sorted and has none twice, is at the path.
-bool has_all(const JsonValue::Array& list, const FilterNode& node, const JsonValue& document,
-             PathRoot root) {
+// The place of the value in the node's sorted list, or the list's size.
+std::size_t place_in_list(const FilterNode& node, const JsonValue& value) {
+  const auto at = std::ranges::partition_point(node.sorted, [&](const JsonValue& item) {
+    return compare_json(item, value, node.times) < 0;
+  });
+  const bool is_there = at != node.sorted.end() && compare_json(*at, value, node.times) == 0;
+  return is_there ? static_cast<std::size_t>(at - node.sorted.begin()) : node.sorted.size();
+}
+
+bool is_part_of_string(const JsonValue& part, const FilterNode& node, const JsonValue& document,
+                       PathRoot root) {
+  if (node.op != FilterOperator::kContains || !part.is_string()) return false;
+  return any_value(node, document, root, [&](const JsonValue& value) {
+    // Unlike find(), memmem() takes linear time.
+    return value.is_string() && ::memmem(value.as_text().data(), value.as_text().size(),
+                                         part.as_text().data(), part.as_text().size()) != nullptr;
+  });
+}
+
+// For kAll and kContains.
+bool has_all(const FilterNode& node, const JsonValue& document, PathRoot root) {
+  const JsonValue::Array& list = node.sorted;
+  if (list.size() == 1) {
+    return any_compares(FilterOperator::kEqual, node, list.front(), document, root) ||
+           is_part_of_string(list.front(), node, document, root);
+  }
   std::vector<bool> found(list.size());
   std::size_t missing = list.size();
   const auto note = [&](const JsonValue* value) {
-    const JsonValue& wanted = value_or_null(value);
-    const auto at = std::lower_bound(list.begin(), list.end(), wanted, comes_before);
-    if (at == list.end() || comes_before(wanted, *at)) return false;
-    const auto place = static_cast<std::size_t>(at - list.begin());
+    const std::size_t place = place_in_list(node, value_or_null(value));
+    if (place == list.size()) return false;
     if (!found[place]) --missing;
     found[place] = true;
     return missing == 0;
   };
-  return visit_compared_values(document, node.path, note, root);
+  if (visit_compared_values(document, node.path, note, root)) return true;
+  for (std::size_t place = 0; place < list.size(); ++place) {
+    if (!found[place] && !is_part_of_string(list[place], node, document, root)) return false;
+  }
+  return !list.empty();
 }
 
 }  // namespace
@@ -135,15 +165,12 @@ bool matches(const FilterNode& node, const JsonValue& document, PathRoot root,
       return visit_compared_values(
           document, node.path,
           [&](const JsonValue* value) {
-            return std::binary_search(node.sorted.begin(), node.sorted.end(), value_or_null(value),
-                                      comes_before);
+            return place_in_list(node, value_or_null(value)) < node.sorted.size();
           },
           root);
     case FilterOperator::kAll:
-      if (node.sorted.size() == 1) {
-        return any_compares(FilterOperator::kEqual, node, node.sorted.front(), document, root);
-      }
-      return has_all(node.sorted, node, document, root);
+    case FilterOperator::kContains:
+      return has_all(node, document, root);
     case FilterOperator::kExists:
       return any_value(node, document, root, [](const JsonValue&) { return true; });
     case FilterOperator::kType:

@@ -13,13 +13,15 @@
 //           whole or any of its elements. Two values are compared only if both are null, both bool,
 //           both numbers, both strings, both arrays or both objects; between others no comparison
 //           holds. Within these, compare_json() decides: numbers by value, strings by bytes,
-//           objects whatever the order of their members.
+//           objects whatever the order of their members. Times are compared as instants if the
+//           operand has one (time_order.h); any other operand is compared with the stored text.
 // Null      A missing value counts as null for =, <=, >= and in. `exists` and types tell them
 // apart. Negation  != is "not =", `not in` is "not in": they hold for a missing field, and for an
 // array only
 //           if no element is equal. Two-valued logic: not (not x) is x.
 // exists    There is a value at the path, null included.
 // all       For each value of the list: the field = it. Of an empty list: nothing matches.
+// contains  As `all`, but a string of the list may also be a part of a string at the path.
 // any       One element of an array at the path fulfils a whole filter, in which $ is the element.
 //           A filter without $ is tried only on elements that are objects or arrays.
 // matches   RE2 finds the expression somewhere in a string; of an array, in any element.
@@ -27,8 +29,9 @@
 // $key      The document's key as a string, in comparisons, `in` and patterns.
 // size      An array at the path has so many elements.
 // %         A number, truncated to a 64-bit integer, leaves this remainder, which has its sign.
-// is TYPE   The value has the type; of an array, also if any element has it. `is not null`
-//           needs a value that exists; every other `is not TYPE` is a plain negation.
+// is TYPE   The value has the type; of an array, also if any element has it. `is null` is
+//           "= null", and `is not null` needs a value that exists; every other `is not TYPE` is a
+//           plain negation.
 #pragma once
 
 #include <cstddef>

@@ -14,6 +14,8 @@ namespace {
 
 // Comparing objects sorts their members; so many of them cost as much as one more condition.
 constexpr std::size_t kMembersPerCondition = 8;
+// `contains` searches so many bytes in the time of one step.
+constexpr std::size_t kSearchedBytesPerStep = 64;
 
 struct ValueSize {
   std::size_t values = 0;
@@ -84,6 +86,8 @@ bool add_steps(const FilterNode& filter, const JsonValue& document, std::size_t 
   });
   const FilterSize size = filter_size(filter);
   steps->of_conditions += steps_to_find(document, filter.path, 0) + size.conditions * found.values;
+  if (filter.op == FilterOperator::kContains)
+    steps->of_conditions += found.string_bytes / kSearchedBytesPerStep;
   steps->of_patterns += size.pattern_width * found.string_bytes;
   return steps->of_conditions <= most;
 }

@@ -73,6 +73,32 @@ bool is_integer(const JsonValue& value) {
   }
 }
 
+void sort_list(FilterNode* node) {
+  const auto order = [&](const JsonValue& a, const JsonValue& b) {
+    return compare_json(a, b, node->times);
+  };
+  JsonValue::Array& sorted = node->sorted;
+  sorted = node->operand.as_array();
+  std::ranges::sort(sorted, [&](const auto& a, const auto& b) { return order(a, b) < 0; });
+  const auto repeated =
+      std::ranges::unique(sorted, [&](const auto& a, const auto& b) { return order(a, b) == 0; });
+  sorted.erase(repeated.begin(), repeated.end());
+}
+
+// Replaces each condition by replace(condition), and shares the parts in which nothing changes.
+template <typename Replace>
+FilterNodePtr replace_conditions(const FilterNodePtr& filter, const Replace& replace) {
+  if (filter->children.empty()) return replace(filter);
+  std::vector<FilterNodePtr> children;
+  children.reserve(filter->children.size());
+  for (const FilterNodePtr& child : filter->children)
+    children.push_back(replace_conditions(child, replace));
+  if (children == filter->children) return filter;
+  auto copy = std::make_shared<FilterNode>(*filter);
+  copy->children = std::move(children);
+  return copy;
+}
+
 }  // namespace
 
 std::string_view to_string(ValueType type) {
@@ -162,18 +188,26 @@ FilterNodePtr make_not(FilterNodePtr child) {
 }
 
 FilterNodePtr make_comparison(FilterOperator op, SingularPath path, JsonValue operand) {
-  ASHLAR_CHECK((op != FilterOperator::kIn && op != FilterOperator::kAll) || operand.is_array());
+  using enum FilterOperator;
   auto node = new_node(op, std::move(path));
+  if (has_time(operand)) node->times = TimeOrder::kInstant;
   node->operand = std::move(operand);
-  if (op == FilterOperator::kIn || op == FilterOperator::kAll) {
-    JsonValue::Array& sorted = node->sorted;
-    sorted = node->operand.as_array();
-    std::sort(sorted.begin(), sorted.end(), comes_before);
-    const auto equal = [](const JsonValue& a, const JsonValue& b) {
-      return compare_json(a, b) == 0;
-    };
-    sorted.erase(std::unique(sorted.begin(), sorted.end(), equal), sorted.end());
+  if (op == kIn || op == kAll || op == kContains) {
+    ASHLAR_CHECK(node->operand.is_array());
+    sort_list(node.get());
   }
+  return node;
+}
+
+FilterNodePtr make_contains(SingularPath path, JsonValue list) {
+  const bool has_string = std::ranges::any_of(list.as_array(), &JsonValue::is_string);
+  return make_comparison(has_string ? FilterOperator::kContains : FilterOperator::kAll,
+                         std::move(path), std::move(list));
+}
+
+FilterNodePtr make_is_null(SingularPath path) {
+  auto node = new_node(FilterOperator::kEqual, std::move(path));
+  node->is_null_test = true;
   return node;
 }
 
@@ -229,8 +263,26 @@ Result<FilterNodePtr> make_key_condition(const FilterNodePtr& filter) {
         "$key is compared with whole keys as UTF-8 strings: \"user:1\"");
   }
   auto node = new_node(kKey);
-  node->children.push_back(filter);
+  node->children.push_back(with_times_as_text(filter));
   return FilterNodePtr(std::move(node));
+}
+
+FilterNodePtr with_old_operators(const FilterNodePtr& filter) {
+  return replace_conditions(filter, [](const FilterNodePtr& node) {
+    if (node->is_null_test) return make_type(node->path, ValueType::kNull);
+    if (node->op != FilterOperator::kContains) return node;
+    return make_comparison(FilterOperator::kAll, node->path, node->operand);
+  });
+}
+
+FilterNodePtr with_times_as_text(const FilterNodePtr& filter) {
+  return replace_conditions(filter, [](const FilterNodePtr& node) -> FilterNodePtr {
+    if (node->times == TimeOrder::kText) return node;
+    auto copy = std::make_shared<FilterNode>(*node);
+    copy->times = TimeOrder::kText;
+    if (!copy->sorted.empty()) sort_list(copy.get());
+    return copy;
+  });
 }
 
 bool has_operator(const FilterNode& filter, FilterOperator op) {
@@ -252,6 +304,7 @@ bool accepts_missing(const FilterNode& node) {
       return node.operand.is_null();
     case FilterOperator::kIn:
     case FilterOperator::kAll:
+    case FilterOperator::kContains:
       return !node.sorted.empty() && node.sorted.front().is_null();
     default:
       return false;
@@ -267,8 +320,12 @@ bool same_path(const SingularPath& a, const SingularPath& b) {
 }
 
 bool same_filter(const FilterNode& a, const FilterNode& b) {
-  if (a.op != b.op || a.type != b.type || !same_path(a.path, b.path)) return false;
-  if (a.operand.kind() != b.operand.kind() || compare_json(a.operand, b.operand) != 0) return false;
+  if (a.op != b.op || a.type != b.type || a.times != b.times || !same_path(a.path, b.path))
+    return false;
+  // kContains also searches for the text of a time.
+  const TimeOrder times = a.op == FilterOperator::kContains ? TimeOrder::kText : a.times;
+  if (a.operand.kind() != b.operand.kind() || compare_json(a.operand, b.operand, times) != 0)
+    return false;
   if ((a.pattern == nullptr) != (b.pattern == nullptr)) return false;
   if (a.pattern != nullptr &&
       (a.pattern->source() != b.pattern->source() || a.pattern->flags() != b.pattern->flags())) {

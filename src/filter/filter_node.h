@@ -10,6 +10,7 @@
 #include "ashlar/result.h"
 #include "document/json_path.h"
 #include "document/json_value.h"
+#include "document/time_order.h"
 #include "filter/pattern.h"
 
 namespace ashlar {
@@ -35,6 +36,7 @@ enum class FilterOperator : unsigned char {
   kModulo,      // a number that leaves a remainder; the operand is [divisor, remainder]
   kAnyElement,  // an array one element of which matches another filter as a whole
   kEqualIgnoringCase,
+  kContains,  // as kAll, but a string at the path may also have a string of the list as a part
   // Of the document's key: its child is one comparison, in which $ is the key.
   kKey,
 };
@@ -79,10 +81,13 @@ using FilterNodePtr = std::shared_ptr<const FilterNode>;
 struct FilterNode {
   FilterOperator op = FilterOperator::kTrue;
   SingularPath path;
-  JsonValue operand;        // of comparisons and kSize; the list of kIn and kAll
+  JsonValue operand;        // of comparisons and kSize; the list of kIn, kAll and kContains
   JsonValue::Array sorted;  // that list in the order of compare_json(), none twice
   ValueType type = ValueType::kNull;
-  std::string sort_key;  // of the operand of kEqualIgnoringCase
+  // kInstant if the operand has a time. Any other operand is compared with the stored text.
+  TimeOrder times = TimeOrder::kText;
+  bool is_null_test = false;  // of kEqual: it was written `is null`
+  std::string sort_key;       // of the operand of kEqualIgnoringCase
   std::shared_ptr<const Pattern> pattern;
   std::vector<FilterNodePtr> children;
   // Of kAnyElement: the child tests fields and never the element itself, so only objects and
@@ -98,12 +103,23 @@ FilterNodePtr make_not(FilterNodePtr child);
 // kEqual, kLess, kLessEqual, kGreater, kGreaterEqual, kSize; kIn, kAll and kModulo with an array.
 FilterNodePtr make_comparison(FilterOperator op, SingularPath path, JsonValue operand);
 FilterNodePtr make_exists(SingularPath path);
+// kContains, or kAll if the list has no string.
+FilterNodePtr make_contains(SingularPath path, JsonValue list);
+FilterNodePtr make_is_null(SingularPath path);
 FilterNodePtr make_type(SingularPath path, ValueType type);
 FilterNodePtr make_matches(SingularPath path, std::shared_ptr<const Pattern> pattern);
 FilterNodePtr make_any_element(SingularPath path, FilterNodePtr child);
 // These two fail with kInvalidArgument unless they compare with strings. `filter` tests $.
 Result<FilterNodePtr> make_equal_ignoring_case(SingularPath path, JsonValue operand);
 Result<FilterNodePtr> make_key_condition(const FilterNodePtr& filter);
+
+// The filter with the meaning that its text had up to release 0.6.0, in two respects. Each returns
+// `filter` itself if that makes no difference.
+//
+// `is null` needs a stored null, and `contains` does not search strings.
+FilterNodePtr with_old_operators(const FilterNodePtr& filter);
+// Times are compared as text.
+FilterNodePtr with_times_as_text(const FilterNodePtr& filter);
 
 bool has_operator(const FilterNode& filter, FilterOperator op);
 // kInvalidArgument if the filter has $key, which `place` cannot use.

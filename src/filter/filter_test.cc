@@ -101,6 +101,28 @@ TEST(Filter, AnArrayWithoutObjectsHasNoValueOnAPath) {
   EXPECT_TRUE(holds("a = null", "[]"));
 }
 
+TEST(Filter, ContainsSearchesStringsButNotTheElementsOfArrays) {
+  constexpr char kLamp[] = R"({"a": "desk lamp"})";
+  EXPECT_TRUE(holds("a contains 'lamp'", kLamp));
+  EXPECT_TRUE(holds(R"({"a": {"$contains": "lamp"}})", kLamp));
+  EXPECT_TRUE(holds("a contains all ('lamp', 'desk')", kLamp));
+  EXPECT_FALSE(holds("a contains all ('lamp', 'bed')", kLamp));
+  EXPECT_FALSE(holds("a not contains 'lamp'", kLamp));
+  EXPECT_FALSE(holds(R"({"a": {"$all": ["lamp"]}})", kLamp));
+  EXPECT_FALSE(holds("a contains 'lamp'", R"({"a": ["desk lamp"]})"));
+  EXPECT_TRUE(holds("a contains 'lamp'", R"({"a": ["desk", "lamp"]})"));
+  EXPECT_TRUE(holds("any a ($ contains 'lamp')", R"({"a": ["desk lamp"]})"));
+}
+
+TEST(Filter, TimesAreInstantsAndOtherOperandsMeanTheText) {
+  constexpr char kDocument[] = R"({"at": "2026-05-05T01:00:00+02:00"})";
+  for (const char* const filter :
+       {"at = '2026-05-04T23:00:00Z'", "at in (1, '2026-05-04 23:00:00.000Z')",
+        "at < '2026-05-04T23:00:00.0001Z'", "at >= '2026-05-05'", "at starts with '2026-05-05T01'"})
+    EXPECT_TRUE(holds(filter, kDocument)) << filter;
+  EXPECT_FALSE(filter_of("$key = '2026-05-04T23:00Z'").matches({}, "2026-05-04T23:00:00.000Z"));
+}
+
 TEST(Filter, IsNotNullNeedsAValue) {
   for (const char* const filter :
        {"a.b is not null", "a.b IS NOT NULL", "not not a.b is not null"}) {
@@ -193,7 +215,10 @@ TEST(Filter, NumberTypesAreThoseOfMongoDb) {
 }
 
 TEST(Filter, TypesAndExistenceTellNullFromMissing) {
-  EXPECT_FALSE(holds("a is null", "{}"));
+  EXPECT_FALSE(holds("a is stored null", "{}"));
+  EXPECT_TRUE(holds("a is stored null", R"({"a": null})"));
+  EXPECT_TRUE(holds("a is null", "{}"));
+  EXPECT_FALSE(holds("not a is null", "{}"));
   EXPECT_TRUE(holds("a is null", R"({"a": null})"));
   EXPECT_TRUE(holds("a exists", R"({"a": null})"));
   EXPECT_TRUE(holds("a is missing", "{}"));
@@ -317,7 +342,11 @@ INSTANTIATE_TEST_SUITE_P(
         Spellings{"any scores ($ > 5 and $ < 9)", R"({"scores":{"$elemMatch":{"$gt":5,"$lt":9}}})"},
         Spellings{"any scores ($ = 5)", R"({"scores":{"$elemMatch":{"$eq":5}}})"},
         Spellings{"size(tags) = 2", R"({"tags":{"$size":2}})"},
-        Spellings{"tags contains \"a\"", R"({"tags":{"$all":["a"]}})"},
+        Spellings{"tags contains \"a\"", R"({"tags":{"$contains":["a"]}})"},
+        Spellings{"tags has all (\"a\")", R"({"tags":{"$all":["a"]}})"},
+        Spellings{"tags contains 1", R"({"tags":{"$all":[1]}})"},
+        Spellings{"a is stored null", R"({"a":{"$type":"null"}})"},
+        Spellings{"a is not stored null", R"({"a":{"$not":{"$type":"null"}}})"},
         Spellings{"a = {\"$x\":1}", R"({"a":{"$eq":{"$x":1}}})"},
         Spellings{"a = {\"x\":2,\"$gt\":1}", R"({"a":{"$eq":{"x":2,"$gt":1}}})"},
         Spellings{"a = {}", R"({"a":{}})"},

@@ -132,6 +132,12 @@ Result<FilterNodePtr> read_list(const SingularPath& path, std::string_view name,
   return make_and(std::move(elements));
 }
 
+Result<FilterNodePtr> read_contained(const SingularPath& path, const JsonValue& operand) {
+  JsonValue list = operand.is_array() ? operand : JsonValue::array(JsonValue::Array{operand});
+  for (const JsonValue& item : list.as_array()) ASHLAR_TRY(check_list_item(item));
+  return make_contains(path, std::move(list));
+}
+
 Result<FilterNodePtr> read_regex(const SingularPath& path, const JsonValue& source,
                                  const JsonValue* options) {
   if (!source.is_string()) return Status::invalid_argument("$regex takes a string");
@@ -176,6 +182,7 @@ Result<FilterNodePtr> read_operator(const SingularPath& path, std::string_view n
   if (name == "$in" || name == "$nin" || name == "$all") {
     return read_list(path, name, operand, depth);
   }
+  if (name == "$contains") return read_contained(path, operand);
   if (name == "$ieq") return make_equal_ignoring_case(path, operand);
   if (name == "$exists") return read_exists(path, operand);
   if (name == "$type") return read_type(path, operand);

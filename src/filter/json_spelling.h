@@ -5,6 +5,7 @@
 //   {"$or": [{…}, {…}]}   $and  $nor               of a list of filters
 //   {"age": {"$gt": 18, "$lte": 65}}               $eq $ne $gt $gte $lt $lte
 //   {"city": {"$in": ["Rome", "Paris"]}}           $in $nin $all
+//   {"title": {"$contains": "lamp"}}               or a list, for all of its values
 //   {"age": {"$exists": false}}
 //   {"age": {"$type": "number"}}                   or a list; the names are those of ValueType
 //   {"name": {"$regex": "^A", "$options": "i"}}

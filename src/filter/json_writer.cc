@@ -39,6 +39,8 @@ std::string_view comparison_name(FilterOperator op) {
       return "$in";
     case FilterOperator::kAll:
       return "$all";
+    case FilterOperator::kContains:
+      return "$contains";
     case FilterOperator::kSize:
       return "$size";
     case FilterOperator::kModulo:

@@ -29,6 +29,8 @@ struct word_in : word<'i', 'n'> {};
 struct word_is : word<'i', 's'> {};
 struct word_all : word<'a', 'l', 'l'> {};
 struct word_any : word<'a', 'n', 'y'> {};
+struct word_has : word<'h', 'a', 's'> {};
+struct word_stored : word<'s', 't', 'o', 'r', 'e', 'd'> {};
 struct word_true : word<'t', 'r', 'u', 'e'> {};
 struct word_false : word<'f', 'a', 'l', 's', 'e'> {};
 struct word_null : word<'n', 'u', 'l', 'l'> {};
@@ -98,6 +100,7 @@ struct between : if_must<word_between, value, word_and, value> {};
 struct contains_all : seq<word_all, value_list> {};
 struct contained : sor<contains_all, value> {};
 struct contains : if_must<word_contains, contained> {};
+struct has_all : seq<word_has, contains_all> {};
 struct slashed_rest : until<one<'/'>, sor<seq<one<'\\'>, any>, any>> {};
 struct slashed : if_must<one<'/'>, slashed_rest> {};
 struct flags : star<letter> {};
@@ -113,11 +116,12 @@ struct modulo : if_must<sor<sign<'%'>, word_mod>, value, comparison> {};
 struct exists : sor<word_exists> {};
 struct type_name : seq<plus<letter>, blank> {};
 struct missing : sor<word_missing> {};
+struct stored_null : seq<word_stored, word_null> {};
 struct is_not : sor<word_not> {};
-struct is_operand : seq<opt<is_not>, sor<missing, type_name>> {};
+struct is_operand : seq<opt<is_not>, sor<missing, stored_null, type_name>> {};
 struct is : if_must<word_is, is_operand> {};
-struct can_be_negated : sor<in_list, between, contains, matches, starts, like, ilike, ieq, exists> {
-};
+struct can_be_negated
+    : sor<in_list, between, contains, has_all, matches, starts, like, ilike, ieq, exists> {};
 struct negated : if_must<word_not, can_be_negated> {};
 struct test : sor<comparison, modulo, is, negated, can_be_negated> {};
 

@@ -36,7 +36,8 @@ using Kept = tao::pegtl::parse_tree::selector<
         grammar::exists, grammar::type_name, grammar::missing, grammar::is_not, grammar::is,
         grammar::negated, grammar::nothing, grammar::everything, grammar::size_call,
         grammar::exists_call, grammar::any_element, grammar::condition, grammar::negation,
-        grammar::conjunction, grammar::expression, grammar::ieq, grammar::key_condition>>;
+        grammar::conjunction, grammar::expression, grammar::ieq, grammar::key_condition,
+        grammar::has_all, grammar::stored_null>>;
 
 // Turns the parse tree into a filter.
 class Reader {
@@ -134,7 +135,8 @@ class Reader {
       return make_equal_ignoring_case(path, std::move(operand));
     }
     if (test.is_type<grammar::between>()) return read_between(path, test);
-    if (test.is_type<grammar::contains>()) return read_contains(path, test);
+    if (test.is_type<grammar::contains>() || test.is_type<grammar::has_all>())
+      return read_contains(path, test);
     if (test.is_type<grammar::modulo>()) return read_remainder(path, test);
     if (test.is_type<grammar::like>() || test.is_type<grammar::ilike>()) {
       return read_like(path, test);
@@ -225,6 +227,7 @@ class Reader {
     const node& operand = *test.children.front();
     const bool is_all = operand.is_type<grammar::contains_all>();
     ASHLAR_TRY_ASSIGN(JsonValue list, read_values(is_all ? operand : test));
+    if (test.is_type<grammar::contains>()) return make_contains(path, std::move(list));
     return make_comparison(FilterOperator::kAll, path, std::move(list));
   }
 
@@ -263,6 +266,8 @@ class Reader {
     FilterNodePtr filter;
     if (operand.is_type<grammar::missing>()) {
       filter = make_not(make_exists(path));
+    } else if (operand.is_type<grammar::stored_null>()) {
+      filter = make_type(path, ValueType::kNull);
     } else {
       std::string name = operand.string();
       while (!name.empty() && static_cast<unsigned char>(name.back()) <= ' ') name.pop_back();
@@ -272,8 +277,9 @@ class Reader {
                      "expected missing, null, bool, number, integer, string, array or object");
       }
       filter = make_type(path, *type);
-      if (is_negated && *type == ValueType::kNull) {
-        return make_and({make_exists(path), make_not(std::move(filter))});
+      if (*type == ValueType::kNull) {
+        return is_negated ? make_and({make_exists(path), make_not(std::move(filter))})
+                          : make_is_null(path);
       }
     }
     return is_negated ? make_not(std::move(filter)) : filter;

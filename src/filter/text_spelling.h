@@ -6,8 +6,8 @@
 //   = == != <> < <= > >=              with a value to their right
 //   city in ("Rome", 'Paris')         city not in (…)
 //   age between 18 and 65             both ends included
-//   tags contains "new"               the array has such an element (or the field is the value)
-//   tags contains all ("a", "b")
+//   tags contains "new"               the array has such an element, or the string such a part
+//   tags contains all ("a", "b")      `has all` does not search strings
 //   any items (sku = "x" and n > 2)   one element fulfils all of it
 //   any scores ($ > 5 and $ < 9)      $ is the element
 //   size(tags) = 2
@@ -22,7 +22,7 @@
 // `not` may stand before in, between, contains, matches, starts, like, exists. Key words may be in
 // capitals. Values are JSON; strings may also stand in single quotes. A field: name, e-mail,
 // address.city, items[0].price or items.0.price, $['any name']; a name that is a key word needs the
-// last form. `x = null` holds for a missing field, too; `x is null` does not.
+// last form. `x = null` and `x is null` hold for a missing field, too; `x is stored null` does not.
 #pragma once
 
 #include <string>

@@ -51,6 +51,10 @@ std::string_view comparison_sign(FilterOperator op) {
   }
 }
 
+std::string_view spell_type(ValueType type) {
+  return type == ValueType::kNull ? "stored null" : to_string(type);
+}
+
 void append_list(const JsonValue::Array& list, std::string* out) {
   out->push_back('(');
   bool first = true;
@@ -112,11 +116,7 @@ void append_negation(const FilterNode& child, std::string* out) {
       out->append(path).append(" is missing");
       break;
     case FilterOperator::kType:
-      if (child.type == ValueType::kNull) {  // `is not null` would also require a value
-        out->append("not ").append(path).append(" is null");
-      } else {
-        out->append(path).append(" is not ").append(to_string(child.type));
-      }
+      out->append(path).append(" is not ").append(spell_type(child.type));
       break;
     default:
       out->append("not ");
@@ -124,9 +124,12 @@ void append_negation(const FilterNode& child, std::string* out) {
   }
 }
 
-void append_all(const std::string& path, const JsonValue::Array& list, std::string* out) {
-  out->append(path).append(" contains ");
-  if (list.size() == 1) {
+void append_all(const std::string& path, const FilterNode& filter, std::string* out) {
+  const JsonValue::Array& list = filter.operand.as_array();
+  const bool needs_has =
+      filter.op == FilterOperator::kAll && std::ranges::any_of(list, &JsonValue::is_string);
+  out->append(path).append(needs_has ? " has " : " contains ");
+  if (list.size() == 1 && !needs_has) {
     append_json(list.front(), out);
   } else {
     out->append("all ");
@@ -161,13 +164,14 @@ void append_filter(const FilterNode& filter, std::string* out) {
       append_list(filter.operand.as_array(), out);
       break;
     case FilterOperator::kAll:
-      append_all(path, filter.operand.as_array(), out);
+    case FilterOperator::kContains:
+      append_all(path, filter, out);
       break;
     case FilterOperator::kExists:
       out->append(path).append(" exists");
       break;
     case FilterOperator::kType:
-      out->append(path).append(" is ").append(to_string(filter.type));
+      out->append(path).append(" is ").append(spell_type(filter.type));
       break;
     case FilterOperator::kMatches:
       out->append(path).append(" matches ");

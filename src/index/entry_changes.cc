@@ -81,7 +81,10 @@ void add_change(const EntryChange& change, Commit* commit) {
 Status add_traits(const EntryChanges& changes, const Engine& engine, Commit* commit) {
   for (const EntryChanges::Trait& trait : changes.traits()) {
     ASHLAR_TRY_ASSIGN(const bool stored, is_trait_stored(*trait.index, trait.key, engine));
-    if (!stored) commit->set(trait.key, kTraitValue, 0, false);
+    if (stored) continue;
+    commit->set(trait.key, kTraitValue, 0, false);
+    if (const auto* const definition = trait.index->definition_along(trait.key))
+      commit->set(definition->first, definition->second, 0, false);
   }
   return {};
 }

@@ -33,10 +33,12 @@ Status with_name(const std::string& name, const Status& status) {
 }
 
 // Bit of a trait's key in Index::stored_traits_.
+uint64_t trait_bit(IndexTrait trait, std::size_t field) {
+  return uint64_t{1} << ((static_cast<std::size_t>(trait) - 1) * kMaximumIndexFields + field);
+}
+
 uint64_t trait_bit(std::string_view trait_key) {
-  const auto trait = static_cast<unsigned char>(trait_key[trait_key.size() - 2]);
-  const auto field = static_cast<unsigned char>(trait_key.back());
-  return uint64_t{1} << ((trait - 1u) * kMaximumIndexFields + field);
+  return trait_bit(trait_of(trait_key), static_cast<unsigned char>(trait_key.back()));
 }
 
 }  // namespace
@@ -65,12 +67,59 @@ Result<std::shared_ptr<const Index>> Index::make(IndexDefinition definition) {
   ASHLAR_TRY(index->collation_error_);
   index->definition_.version = index->needed_version_;
   index->definition_.accepts_lone_surrogates = true;
+  index->compare_with_text_order();
   return std::shared_ptr<const Index>(index);
 }
 
 Result<std::shared_ptr<const Index>> Index::make_stored(IndexDefinition definition) {
   ASHLAR_TRY_ASSIGN(const std::shared_ptr<Index> index, compiled(std::move(definition)));
+  index->compare_with_text_order();
   return std::shared_ptr<const Index>(index);
+}
+
+void Index::compare_with_text_order() {
+  if (times() == TimeOrder::kText) return;
+  definition_.has_old_operators &= filter_has_new_operators_;
+  definition_.differs_from_text |=
+      filter_has_time_ || (filter_has_new_operators_ && !definition_.has_old_operators);
+  if (definition_.differs_from_text) return;
+  if (definition_.state == IndexState::kReady) milestones_ = kComplete;
+  IndexDefinition differing = definition_;
+  differing.state = IndexState::kReady;
+  differing.upgrading = false;
+  differing.differs_from_text = true;
+  differing_definition_ = {definition_key(id()), differing.to_text()};
+}
+
+const std::pair<std::string, std::string>* Index::definition_along(
+    std::string_view trait_key) const {
+  if (trait_of(trait_key) != IndexTrait::kNonstandardTimes) return nullptr;
+  const bool is_complete = (milestones_.fetch_or(kTimeMet) & kComplete) != 0;
+  return is_complete && !differing_definition_.first.empty() ? &differing_definition_ : nullptr;
+}
+
+Status Index::compile_filter() {
+  const Result<Filter> filter = Filter::parse(options().where);
+  if (filter.status().is(StatusCode::kOutOfMemory)) return filter.status();
+  if (!filter.ok()) {
+    filter_error_ = with_name(name(), filter.status());
+    filter_ = Filter(make_not(make_true()));
+    needed_version_ = needed_definition_version(paths_, filter_.root());
+    return {};
+  }
+  // Entries would depend on the version of ICU, and older replicas could not maintain them.
+  if (has_operator(filter->root(), FilterOperator::kEqualIgnoringCase))
+    return Status::invalid_argument("$ieq cannot be used in an index's filter");
+  ASHLAR_TRY(refuse_key_condition(filter->root(), "an index's filter"));
+  const FilterNodePtr& written = filter->shared_root();
+  const FilterNodePtr old = with_old_operators(written);
+  const FilterNodePtr by_text = with_times_as_text(old);
+  filter_has_new_operators_ = old != written;
+  filter_has_time_ = by_text != old;
+  const FilterNodePtr& by_instant = definition_.has_old_operators ? old : written;
+  filter_ = Filter(times() == TimeOrder::kText ? by_text : by_instant);
+  needed_version_ = needed_definition_version(paths_, *old);
+  return {};
 }
 
 Status Index::compile() {
@@ -90,15 +139,7 @@ Status Index::compile() {
     ASHLAR_TRY_ASSIGN(SingularPath path, parse_path_or_names(field.path));
     paths_.push_back(std::move(path));
   }
-  Result<Filter> filter = Filter::parse(wanted.where);
-  if (filter.status().is(StatusCode::kOutOfMemory)) return filter.status();
-  if (!filter.ok()) filter_error_ = with_name(name(), filter.status());
-  // Entries would depend on the version of ICU, and older replicas could not maintain them.
-  if (filter.ok() && has_operator(filter->root(), FilterOperator::kEqualIgnoringCase))
-    return Status::invalid_argument("$ieq cannot be used in an index's filter");
-  if (filter.ok()) ASHLAR_TRY(refuse_key_condition(filter->root(), "an index's filter"));
-  filter_ = filter.ok() ? std::move(filter).value() : Filter(make_not(make_true()));
-  needed_version_ = needed_definition_version(paths_, filter_.root());
+  ASHLAR_TRY(compile_filter());
   for (const IndexField& field : wanted.fields) {
     // Version 1 could not read e-mail or a.0.
     if (!SingularPath::parse(field.path).ok()) needed_version_ = 2;
@@ -144,18 +185,17 @@ void Index::add_wanted_parts(WantedParts* wanted) const {
 
 void Index::append_value(std::size_t field, const JsonValue& value, std::string* out) const {
   if (collation_ != nullptr && value.is_string()) {
-    append_order_key(JsonValue::string(collation_->sort_key(value.as_text())), descending(field),
-                     out);
+    append_text_order_key(collation_->sort_key(value.as_text(), times()), descending(field), out);
   } else {
-    append_order_key(value, descending(field), out);
+    append_order_key(value, descending(field), out, times());
   }
 }
 
 void Index::append_value(std::size_t field, const ScalarText& value, std::string* out) const {
   if (collation_ != nullptr && value.kind == ScalarText::Kind::kString) {
-    append_text_order_key(collation_->sort_key(value.text), descending(field), out);
+    append_text_order_key(collation_->sort_key(value.text, times()), descending(field), out);
   } else {
-    append_order_key(value, descending(field), out);
+    append_order_key(value, descending(field), out, times());
   }
 }
 
@@ -193,6 +233,15 @@ Status Index::collect(std::size_t field, const JsonValue& document, FieldValues*
                              std::to_string(kMaximumEntriesPerDocument) + " values at " +
                              options().fields[field].path);
   }
+  bool has_string = false;
+  bool has_other_time = false;
+  visit_path_values(document, paths_[field], [&](const JsonValue* value) {
+    has_string = has_string || (value != nullptr && value->is_string());
+    has_other_time = has_other_time || (value != nullptr && has_nonstandard_time(*value));
+    return false;
+  });
+  if (has_string) out->traits.push_back(trait_key(id(), IndexTrait::kStrings, field));
+  if (has_other_time) out->traits.push_back(trait_key(id(), IndexTrait::kNonstandardTimes, 0));
   if (long_array) out->traits.push_back(trait_key(id(), IndexTrait::kLongArrays, field));
   // Every document has an entry: one that has nothing but long arrays, that of an empty one.
   if (found->values.empty()) {
@@ -344,6 +393,10 @@ std::string Index::describe_values(std::string_view values) const {
 
 bool Index::is_trait_stored(std::string_view trait_key) const {
   return (stored_traits_.load(std::memory_order_relaxed) & trait_bit(trait_key)) != 0;
+}
+
+bool Index::is_trait_stored(IndexTrait trait, std::size_t field) const {
+  return (stored_traits_.load(std::memory_order_relaxed) & trait_bit(trait, field)) != 0;
 }
 
 void Index::note_stored_trait(std::string_view trait_key) const {

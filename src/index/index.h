@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "ashlar/result.h"
@@ -71,10 +72,14 @@ class Index {
   bool descending(std::size_t field) const { return options().fields[field].descending; }
   // Null: strings are ordered by bytes.
   const Collation* collation() const { return collation_.get(); }
+  TimeOrder times() const { return definition_.times; }
   // Of its fields and their directions: the same for another index whose entries have this order.
   uint64_t order_number() const;
   // Which documents it holds, the prefix and sparseness aside.
   const Filter& filter() const { return filter_; }
+
+  // Whether its filter has a time, and so may match other documents in the other TimeOrder.
+  bool filter_has_time() const { return filter_has_time_; }
 
   // The prefix of stored keys. It may also be one of system keys, which are never covered.
   const std::string& stored_prefix() const { return stored_prefix_; }
@@ -124,7 +129,19 @@ class Index {
   // Whether the trait is known to be stored already, so that it need not be written again. A hint:
   // readers look at the trait's key itself.
   bool is_trait_stored(std::string_view trait_key) const;
+  bool is_trait_stored(IndexTrait trait, std::size_t field) const;
   void note_stored_trait(std::string_view trait_key) const;
+
+  // [IDX-5] The definition of a complete index says differs_from_text from the commit on that
+  // stores
+  //         IndexTrait::kNonstandardTimes. The builder's last commit or that one takes care of it,
+  //         whichever of these two calls comes later.
+  //
+  // For a commit that stores the trait: the definition's key and text that it has to store too, or
+  // null. They live as long as the index.
+  const std::pair<std::string, std::string>* definition_along(std::string_view trait_key) const;
+  // For the commit that makes the index ready: whether another may have stored the trait alone.
+  bool note_complete() const { return (milestones_.fetch_or(kComplete) & kTimeMet) != 0; }
 
   SkippedDocuments skipped() const { return skipped_.load(std::memory_order_relaxed); }
   void note_skipped(SkippedDocuments found) const {
@@ -133,9 +150,15 @@ class Index {
 
  private:
   struct FieldValues;
+  static constexpr unsigned kComplete = 1;
+  static constexpr unsigned kTimeMet = 2;
+
   explicit Index(IndexDefinition definition);
   static Result<std::shared_ptr<Index>> compiled(IndexDefinition definition);
   Status compile();
+  Status compile_filter();
+  // Completes what the definition says about TimeOrder::kText, and prepares for [IDX-5].
+  void compare_with_text_order();
   Status collect(std::size_t field, const JsonValue& document, FieldValues* values,
                  DocumentEntries* out) const;
   Status check_values_size(std::size_t bytes) const;
@@ -151,6 +174,10 @@ class Index {
   Status filter_error_;
   Status collation_error_;
   int64_t needed_version_ = 1;
+  bool filter_has_time_ = false;
+  bool filter_has_new_operators_ = false;  // as written, whatever the definition makes of them
+  std::pair<std::string, std::string> differing_definition_;  // empty if none is needed
+  mutable std::atomic<unsigned> milestones_{0};
   std::string stored_prefix_;
   std::string entries_begin_;
   std::string entries_end_;

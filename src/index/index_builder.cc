@@ -60,8 +60,7 @@ std::chrono::milliseconds delay_after(const Status& status) {
 // A walk over an index's documents, standing at the first that has not been entered.
 struct IndexBuilder::Reading {
   Reading(Engine& engine, const std::shared_ptr<const Index>& index, const std::string& next)
-      : id(index->id()),
-        is_new(index->definition().is_new),
+      : source(index),
         opened_ns(engine.env().monotonic_ns()),
         snapshot(engine.take_snapshot()),
         cursor(engine.new_cursor({.from = std::max(next, index->options().prefix),
@@ -72,11 +71,10 @@ struct IndexBuilder::Reading {
   }
 
   bool serves(const Index& index, uint64_t now_ns) const {
-    return id == index.id() && now_ns - opened_ns < kReadingNs;
+    return source.get() == &index && now_ns - opened_ns < kReadingNs;
   }
 
-  const IndexId id;
-  const bool is_new;
+  const std::shared_ptr<const Index> source;
   const uint64_t opened_ns;
   const Snapshot snapshot;
   const std::unique_ptr<UserCursor> cursor;
@@ -93,6 +91,21 @@ void IndexBuilder::add(std::shared_ptr<const Index> index, BuildProgress progres
     jobs_.push_back({std::move(index), std::move(progress), {}, false});
   }
   begin();
+}
+
+void IndexBuilder::add_survey(std::shared_ptr<const Index> index) {
+  {
+    const std::lock_guard lock(mutex_);
+    jobs_.push_back({.index = std::move(index), .progress = {}, .error = {}, .is_survey = true});
+  }
+  begin();
+}
+
+void IndexBuilder::build_instead(std::shared_ptr<const Index> index) {
+  const std::lock_guard lock(mutex_);
+  const auto job =
+      std::ranges::find(jobs_, index->id(), [](const Job& each) { return each.index->id(); });
+  if (job != jobs_.end()) *job = {std::move(index), {}, {}, false};
 }
 
 void IndexBuilder::begin() {
@@ -174,6 +187,7 @@ void IndexBuilder::schedule(std::chrono::milliseconds delay) {
 // One chunk, so that other maintenance has its turn.
 void IndexBuilder::run() {
   std::shared_ptr<const Index> index;
+  bool is_survey = false;
   {
     const std::lock_guard lock(mutex_);
     if (stopping_ || jobs_.empty()) {
@@ -182,12 +196,13 @@ void IndexBuilder::run() {
       return;
     }
     index = jobs_.front().index;
+    is_survey = jobs_.front().is_survey;
     working_ = true;
   }
   Status status;
   bool lacked_memory = false;
   try {
-    status = work_at(index);
+    status = work_at(index, is_survey);
   } catch (const std::bad_alloc&) {
     reading_.reset();  // it may have passed documents that were not entered
     lacked_memory = true;
@@ -212,7 +227,7 @@ void IndexBuilder::run() {
   if (again) schedule(delay);
 }
 
-Status IndexBuilder::work_at(const std::shared_ptr<const Index>& index) {
+Status IndexBuilder::work_at(const std::shared_ptr<const Index>& index, bool is_survey) {
   const std::optional<BuildProgress> from = progress(index->id());
   if (!from) return Status::conflict("the index was dropped");
   std::unique_lock turn(catalogue_.commit_turn(), std::defer_lock);
@@ -220,7 +235,8 @@ Status IndexBuilder::work_at(const std::shared_ptr<const Index>& index) {
   // them in each of its turns would defeat every chunk.
   const bool is_retry = has_conflicted_;
   if (is_retry) ASHLAR_TRY(take_turn(&turn));
-  Result<Chunk> chunk = build_chunk(index, *from, &turn);
+  Result<Chunk> chunk =
+      is_survey ? survey_chunk(index, *from, &turn) : build_chunk(index, *from, &turn);
   has_conflicted_ = chunk.status().is(StatusCode::kConflict);
   // What failed is done again at a later moment.
   if (!chunk.ok() || chunk->at_end) reading_.reset();
@@ -232,13 +248,18 @@ Status IndexBuilder::work_at(const std::shared_ptr<const Index>& index) {
     return Status::conflict(std::string(chunk.status().message()));
   }
   if (ends_building(chunk.status())) {
+    if (is_survey) {  // the index stays as it is
+      remove(index->id());
+      return {};
+    }
     ASHLAR_TRY(take_turn(&turn));
     return catalogue_.fail_building(index->id(), chunk.status());
   }
   ASHLAR_TRY(chunk.status());
   chunk_documents_ = std::min(chunk_documents_ * 2, kChunkDocuments);
   set_progress(index->id(), chunk->progress);
-  return chunk->at_end ? catalogue_.finish_building(index->id()) : Status();
+  if (!chunk->at_end) return {};
+  return is_survey ? catalogue_.finish_survey(*index) : catalogue_.finish_building(index->id());
 }
 
 // Writers and this write the same keys, if they do anything to the same entries: [IDX-3].
@@ -248,13 +269,8 @@ Result<IndexBuilder::Chunk> IndexBuilder::build_chunk(const std::shared_ptr<cons
   // Dropped before this: writes since then would fail to commit.
   const uint64_t rules = catalogue_.shared_set()->rules();
   if (!catalogue_.is_building(index->id())) return Status::conflict("the index was dropped");
-  if (reading_ == nullptr || !reading_->serves(*index, engine_.env().monotonic_ns())) {
-    reading_ = std::make_unique<Reading>(engine_, index, from.next);
-  }
-  Chunk chunk;
-  chunk.progress = from;
   EntryChanges changes;
-  ASHLAR_TRY(read_chunk(&chunk, &changes));
+  ASHLAR_TRY_ASSIGN(Chunk chunk, read_chunk(index, from, &changes));
   // So that duplicates are neighbours.
   if (index->options().unique) changes.sort();
   Commit commit;
@@ -270,28 +286,57 @@ Result<IndexBuilder::Chunk> IndexBuilder::build_chunk(const std::shared_ptr<cons
   return chunk;
 }
 
-Status IndexBuilder::read_chunk(Chunk* chunk, EntryChanges* changes) {
+Result<IndexBuilder::Chunk> IndexBuilder::survey_chunk(const std::shared_ptr<const Index>& index,
+                                                       const BuildProgress& from,
+                                                       std::unique_lock<QueueMutex>* turn) {
+  const auto set = catalogue_.shared_set();
+  const ListedIndex* const listed = set->find(index->name());
+  if (listed == nullptr || listed->index->id() != index->id())
+    return Status::conflict("the index was dropped");
+  EntryChanges changes;
+  ASHLAR_TRY_ASSIGN(Chunk chunk, read_chunk(index, from, &changes));
+  // With such a time the entries have to be rebuilt, which stores the other traits.
+  chunk.at_end = chunk.at_end || index->is_trait_stored(IndexTrait::kNonstandardTimes, 0);
+  Commit commit;
+  commit.set_rules(set->rules());
+  ASHLAR_TRY(add_traits(changes, engine_, &commit));
+  if (commit.count() > 0 || chunk.at_end) ASHLAR_TRY(take_turn(turn));
+  if (commit.count() == 0) return chunk;
+  UnchangedGate gate(reading_->snapshot.sequence(), commit.count());
+  ASHLAR_TRY(engine_.write_through(&gate, &commit, Durability::kProcess));
+  return chunk;
+}
+
+Result<IndexBuilder::Chunk> IndexBuilder::read_chunk(const std::shared_ptr<const Index>& index,
+                                                     const BuildProgress& from,
+                                                     EntryChanges* changes) {
+  if (reading_ == nullptr || !reading_->serves(*index, engine_.env().monotonic_ns())) {
+    reading_ = std::make_unique<Reading>(engine_, index, from.next);
+  }
+  Chunk chunk{.progress = from};
   UserCursor& cursor = *reading_->cursor;
   std::size_t bytes = 0;
   for (; cursor.valid(); cursor.next()) {
-    if (chunk->documents == chunk_documents_ || bytes > kChunkBytes) break;
+    if (chunk.documents == chunk_documents_ || bytes > kChunkBytes) break;
     const Entry entry = cursor.entry();
-    chunk->progress.next.assign(entry.key).push_back('\0');
-    ++chunk->documents;
+    chunk.progress.next.assign(entry.key).push_back('\0');
+    ++chunk.documents;
     bytes += entry.value.size();
     const StoredValue document{entry.value, cursor.expires_at_ms()};
     const std::size_t before = changes->changes().size();
     const Status collected =
         reading_->upkeep.collect(StoredKey(entry.key), nullptr, &document, changes);
-    if (!collected.ok() && (reading_->is_new || !is_too_deep_json(entry.value))) return collected;
+    if (!collected.ok() &&
+        (reading_->source->definition().is_new || !is_too_deep_json(entry.value)))
+      return collected;
     for (const EntryChange& change : std::span(changes->changes()).subspan(before)) {
       bytes += bytes_in_commit(change.key, change.value, change.expires_at_ms);
     }
   }
   ASHLAR_TRY(cursor.status());
-  chunk->at_end = !cursor.valid();
-  chunk->progress.documents_done += chunk->documents;
-  return {};
+  chunk.at_end = !cursor.valid();
+  chunk.progress.documents_done += chunk.documents;
+  return chunk;
 }
 
 // `changes` are additions; those of a unique index are sorted.

@@ -35,6 +35,11 @@ class IndexBuilder : public std::enable_shared_from_this<IndexBuilder> {
   ~IndexBuilder();
 
   void add(std::shared_ptr<const Index> index, BuildProgress progress);
+  // Goes over the documents of a ready index like a build, but stores only their traits, and then
+  // calls IndexCatalogue::finish_survey(). It starts over after an interruption.
+  void add_survey(std::shared_ptr<const Index> index);
+  // Turns the survey of the index with this id into a build, without ending a wait() for it.
+  void build_instead(std::shared_ptr<const Index> index);
   // Gives up an index; a chunk of it may still be on its way.
   void remove(IndexId id);
   // The same for all.
@@ -54,6 +59,7 @@ class IndexBuilder : public std::enable_shared_from_this<IndexBuilder> {
     BuildProgress progress;
     Status error;  // of the last attempt
     bool lacked_memory = false;
+    bool is_survey = false;
   };
   struct Reading;
   // What a chunk came to.
@@ -67,11 +73,14 @@ class IndexBuilder : public std::enable_shared_from_this<IndexBuilder> {
   void begin();
   void schedule(std::chrono::milliseconds delay);
   void run();
-  Status work_at(const std::shared_ptr<const Index>& index);
+  Status work_at(const std::shared_ptr<const Index>& index, bool is_survey);
   // Takes *turn for its commit, unless that is held already.
   Result<Chunk> build_chunk(const std::shared_ptr<const Index>& index, const BuildProgress& from,
                             std::unique_lock<QueueMutex>* turn);
-  Status read_chunk(Chunk* chunk, EntryChanges* changes);
+  Result<Chunk> survey_chunk(const std::shared_ptr<const Index>& index, const BuildProgress& from,
+                             std::unique_lock<QueueMutex>* turn);
+  Result<Chunk> read_chunk(const std::shared_ptr<const Index>& index, const BuildProgress& from,
+                           EntryChanges* changes);
   Status add_entries(const EntryChanges& changes, Commit* commit);
   void set_progress(IndexId id, const BuildProgress& progress);
 

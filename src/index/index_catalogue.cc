@@ -43,15 +43,23 @@ ListedIndex* find_id(std::vector<ListedIndex>* indexes, IndexId id) {
 // before, as the commit can't be taken back when memory runs out.
 class IndexCatalogue::ChangeGate : public CommitGate {
  public:
-  ChangeGate(IndexCatalogue& catalogue, std::shared_ptr<IndexSet> set, IndexId made_ready)
+  ChangeGate(IndexCatalogue& catalogue, std::shared_ptr<IndexSet> set, IndexId made_ready,
+             std::string_view absent_key)
       : catalogue_(catalogue),
         set_(std::move(set)),
         made_ready_(made_ready),
+        absent_key_(absent_key),
         free_old_([old = catalogue.shared_set()]() mutable { old.reset(); }) {
     catalogue_.retired_.reserve();
   }
 
-  Status pass(const LatestState&, Commit*) override { return {}; }
+  Status pass(const LatestState& latest, Commit*) override {
+    if (absent_key_.empty()) return {};
+    FoundEntry found;
+    const Status status = latest.find(absent_key_, &found);
+    if (status.ok()) return Status::conflict("a document has shown a new trait meanwhile");
+    return status.is(StatusCode::kNotFound) ? Status() : status;
+  }
 
   void committed(SequenceNumber sequence) override {
     if (made_ready_ != 0) set_->note_ready(made_ready_, sequence);
@@ -65,6 +73,7 @@ class IndexCatalogue::ChangeGate : public CommitGate {
   IndexCatalogue& catalogue_;
   const std::shared_ptr<IndexSet> set_;
   const IndexId made_ready_;  // 0: none
+  const std::string_view absent_key_;
   std::function<void()> free_old_;
 };
 
@@ -85,6 +94,8 @@ Result<std::unique_ptr<IndexCatalogue>> IndexCatalogue::open(Engine& engine, con
   const auto stored = catalogue->shared_set();
   ASHLAR_TRY(catalogue->update_stored_indexes());
   catalogue->finish_upgrades(*stored, logger);
+  catalogue->start_conversions();
+  catalogue->finish_conversions();
   return catalogue;
 }
 
@@ -114,10 +125,10 @@ Status IndexCatalogue::update_stored_indexes() {
     }
     if (listed.is_outdated() ||
         (listed.kept_up() && has_skipped_documents(*listed.index, engine_))) {
-      ASHLAR_TRY(begin_anew(listed));
+      ASHLAR_TRY(begin_anew(listed, listed.index->times()));
     } else if (listed.index->skipped() == SkippedDocuments::kNone) {
       // After an error, such as a full disk, the next opening scans the documents again.
-      static_cast<void>(mark_as_complete(listed).ok());
+      static_cast<void>(redefine(listed.index->definition()).ok());
     }
   }
   const auto current = shared_set();
@@ -200,8 +211,7 @@ std::shared_ptr<const IndexSet> IndexCatalogue::shared_set() const {
   return set_owner_;
 }
 
-template <typename Make>
-Status IndexCatalogue::make_change(bool may_wait, const Make& make) {
+Status IndexCatalogue::make_change(bool may_wait, const std::function<Status()>& make) {
   std::unique_lock turn(commit_turn_, std::defer_lock);
   if (!commit_turn_.is_held_by_this_thread()) turn.lock();
   {
@@ -218,9 +228,11 @@ Status IndexCatalogue::make_change(bool may_wait, const Make& make) {
 }
 
 Status IndexCatalogue::lead() {
-  return make_change(true, [this] {
+  return make_change(true, [this]() -> Status {
     builder_->clear();
-    return update_stored_indexes();
+    ASHLAR_TRY(update_stored_indexes());
+    start_conversions();
+    return {};
   });
 }
 
@@ -238,7 +250,7 @@ Status IndexCatalogue::apply(Change change) {
   // An index that has become ready changes nothing for writers.
   const uint64_t rules_then = change.made_ready != 0 ? rules : next_rules(rules, change.indexes);
   ChangeGate gate(*this, std::make_shared<IndexSet>(std::move(change.indexes), rules_then),
-                  change.made_ready);
+                  change.made_ready, change.absent_key);
   Commit commit;
   commit.set_rules(rules);
   for (const auto& [from, to] : change.range_deletions) commit.del_range(from, to);
@@ -308,6 +320,7 @@ Status IndexCatalogue::create_within_change(std::string_view name, const IndexOp
   definition.name = name;
   definition.options = options;
   definition.is_new = true;
+  if (shards_ != Shards::kMixed) definition.times = TimeOrder::kInstant;
   if (!options.collation.empty()) {
     ASHLAR_TRY_ASSIGN(const auto collation, Collation::open(options.collation));
     definition.collation_version = collation->version();
@@ -368,31 +381,36 @@ Status IndexCatalogue::rebuild_within_change(std::string_view name, IndexId* id)
     // Where memory ran out behind the change, nobody builds it.
     return builder_->progress(*id) ? Status() : resume_building(*listed);
   }
-  ASHLAR_TRY(begin_anew(*listed));
+  ASHLAR_TRY_ASSIGN(const TimeOrder times, times_for_rebuild(*listed->index));
+  ASHLAR_TRY(begin_anew(*listed, times));
+  builder_->remove(*id);  // its survey
   const auto after = shared_set();
   return resume_building(*after->find(name));
 }
 
 // --- Building --------------------------------------------------------------------------------
 
-// Without entries, and to be built.
-// Records that no document of an older index was skipped.
-Status IndexCatalogue::mark_as_complete(const ListedIndex& listed) {
+// Stores a definition for which the present entries are right, and records that no document of an
+// older index was skipped.
+Status IndexCatalogue::redefine(IndexDefinition definition, std::string absent_key) {
   Change change;
   change.indexes = shared_set()->indexes();
-  ListedIndex* const changed = find_id(&change.indexes, listed.index->id());
-  ASHLAR_TRY_ASSIGN(changed->index, Index::make(listed.index->definition()));
+  change.absent_key = std::move(absent_key);
+  ListedIndex* const changed = find_id(&change.indexes, definition.id);
+  ASHLAR_TRY_ASSIGN(changed->index, Index::make(std::move(definition)));
   const IndexDefinition& current = changed->index->definition();
   change.sets.emplace_back(definition_key(current.id), current.to_text());
   return apply(std::move(change));
 }
 
-Status IndexCatalogue::begin_anew(const ListedIndex& listed) {
-  IndexDefinition definition = listed.index->definition();
+// Without entries, and to be built.
+Status IndexCatalogue::begin_anew(const ListedIndex& listed, TimeOrder times) {
+  IndexDefinition definition = listed.index->definition().with_times(times);
   definition.state = IndexState::kBuilding;
   definition.message.clear();
   definition.is_new = listed.state == IndexState::kFailed;
-  definition.upgrading = listed.kept_up() && is_incomplete(*listed.index);
+  definition.upgrading =
+      listed.kept_up() && (is_incomplete(*listed.index) || times != listed.index->times());
   if (const Collation* const collation = listed.index->collation()) {
     definition.collation_version = collation->version();
   }
@@ -448,7 +466,15 @@ Status IndexCatalogue::end_building_within_change(IndexId id, const Status& outc
     forget_entries(*listed->index, &change);
     forget_traits(*listed->index, &change);
   }
-  change.sets.emplace_back(definition_key(id), definition_now(*listed).to_text());
+  IndexDefinition definition = definition_now(*listed);
+  if (definition.times == TimeOrder::kInstant && outcome.ok()) {  // [IDX-5]
+    const std::string trait = trait_key(id, IndexTrait::kNonstandardTimes, 0);
+    const bool may_come = listed->index->note_complete();
+    ASHLAR_TRY_ASSIGN(const bool is_stored, is_trait_stored(*listed->index, trait, engine_));
+    definition.differs_from_text = definition.differs_from_text || may_come || is_stored;
+    if (!definition.differs_from_text) change.absent_key = trait;
+  }
+  change.sets.emplace_back(definition_key(id), definition.to_text());
   return apply(std::move(change));
 }
 

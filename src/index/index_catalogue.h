@@ -36,7 +36,8 @@ class IndexCatalogue : public WriteCompanionSource {
  public:
   // Reads the definitions, and goes on building what was being built. Unless the engine is
   // read-only, rebuilds the indexes of an older definition version before it returns, and warns
-  // `logger` of those that fail.
+  // `logger` of those that fail. It also converts those that order times as text; see
+  // index_catalogue_times.cc.
   // A follower only reads the definitions; see follow().
   static Result<std::unique_ptr<IndexCatalogue>> open(Engine& engine, const Logger& logger = {},
                                                       Engine::Role role = Engine::Role::kLeader);
@@ -54,6 +55,8 @@ class IndexCatalogue : public WriteCompanionSource {
   void follow();
   // Resumes the builds, once the engine takes commits of its own again.
   Status lead();
+  // For a shard of a cluster, before lead(), create() and rebuild().
+  void set_shards(bool is_mixed) { shards_ = is_mixed ? Shards::kMixed : Shards::kCurrent; }
   // Writes a commit that is marked as a copy, with its changes of definitions. `sequence` is the
   // one that it must get, or 0 for any; kConflict otherwise. From one thread at a time.
   Status write_copy(Commit* commit, SequenceNumber sequence);
@@ -74,6 +77,15 @@ class IndexCatalogue : public WriteCompanionSource {
   class ChangeGate;
   class CopyGate;
 
+  // The other databases that have the same indexes for other keys.
+  enum class Shards : unsigned char {
+    kNone,
+    // A unique index must order times alike on all of them, so only a rebuild converts it.
+    kCurrent,
+    // Release 0.6.0 may lead some of them, so indexes order times as text.
+    kMixed,
+  };
+
   explicit IndexCatalogue(Engine& engine);
   Status load();
   Result<std::vector<ListedIndex>> indexes_after(const Commit& commit);
@@ -82,13 +94,19 @@ class IndexCatalogue : public WriteCompanionSource {
   Status load_definition(std::string_view key, std::string_view text,
                          std::vector<ListedIndex>* indexes);
   Status resume_building(const ListedIndex& listed);
-  Status mark_as_complete(const ListedIndex& listed);
-  Status begin_anew(const ListedIndex& listed);
+  Status redefine(IndexDefinition definition, std::string absent_key = {});
+  Status begin_anew(const ListedIndex& listed, TimeOrder times);
+
+  // See index_catalogue_times.cc.
+  void start_conversions();
+  void finish_conversions();
+  Status finish_survey(const Index& index);
+  Status convert_within_change(const ListedIndex& listed);
+  Result<TimeOrder> times_for_rebuild(const Index& index) const;
 
   // Calls make() with the commit turn, one change at a time, which may wait for the disk. The
   // builder, which must not wait for another one, gets kBusy instead.
-  template <typename Make>
-  Status make_change(bool may_wait, const Make& make);
+  Status make_change(bool may_wait, const std::function<Status()>& make);
   void end_change();
   // What a change does: the list behind it, and what is stored.
   struct Change {
@@ -97,6 +115,7 @@ class IndexCatalogue : public WriteCompanionSource {
     std::vector<std::string> deletions;
     std::vector<std::pair<std::string, std::string>> range_deletions;
     IndexId made_ready = 0;  // 0: none
+    std::string absent_key;  // unless it is empty: the change fails with kConflict if this exists
   };
   // Within make_change().
   Status apply(Change change);
@@ -128,6 +147,7 @@ class IndexCatalogue : public WriteCompanionSource {
   std::atomic<const IndexSet*> set_{nullptr};
   RetireList retired_;
   std::shared_ptr<IndexBuilder> builder_;
+  std::atomic<Shards> shards_{Shards::kNone};
   // The last build that failed here. A definition does not store the code, and a cluster's leader
   // reads its own change back from the definition.
   std::atomic<IndexId> last_failed_id_{0};

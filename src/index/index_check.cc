@@ -114,6 +114,7 @@ class IndexCheck {
       }
     }
     for (const std::string& trait : expected.traits) {
+      if (index_.times() == TimeOrder::kText && trait_of(trait) >= IndexTrait::kStrings) continue;
       ASHLAR_TRY_ASSIGN(const auto stored, find(trait));
       if (!stored) report(key, {}, "shows a trait that is not noted");
     }

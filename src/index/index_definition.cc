@@ -98,9 +98,21 @@ Result<IndexDefinition> from_json(IndexId id, const JsonValue& json) {
   if (json.find("lone_surrogates") != nullptr) {
     ASHLAR_TRY_ASSIGN(definition.accepts_lone_surrogates, members.flag("lone_surrogates"));
   }
+  if (json.find("instants") != nullptr) {
+    ASHLAR_TRY_ASSIGN(const bool has_instants, members.flag("instants"));
+    if (!has_instants) return Status::corruption("'instants' is not true");
+    definition.times = TimeOrder::kInstant;
+    definition.accepts_lone_surrogates = true;
+    if (version == 0) definition.version = kDefinitionVersion;
+  }
+  if (json.find("old_operators") != nullptr) {
+    ASHLAR_TRY_ASSIGN(definition.has_old_operators, members.flag("old_operators"));
+  }
   ASHLAR_TRY_ASSIGN(definition.name, members.text("name"));
   ASHLAR_TRY_ASSIGN(const std::string state, members.text("state"));
   ASHLAR_TRY_ASSIGN(definition.state, state_from_text(state));
+  definition.differs_from_text = definition.times == TimeOrder::kInstant && version == 0 &&
+                                 definition.state != IndexState::kBuilding;
   ASHLAR_TRY_ASSIGN(definition.message, members.text("message"));
   ASHLAR_TRY_ASSIGN(definition.collation_version, members.text("collation_version"));
   IndexOptions& options = definition.options;
@@ -123,9 +135,20 @@ std::string_view to_string(IndexState state) {
   return kStates[static_cast<std::size_t>(state)];
 }
 
+IndexDefinition IndexDefinition::with_times(TimeOrder order) const {
+  IndexDefinition changed = *this;
+  changed.times = order;
+  changed.differs_from_text = false;
+  changed.has_old_operators =
+      order == TimeOrder::kInstant && (times == TimeOrder::kText || has_old_operators);
+  return changed;
+}
+
 std::string IndexDefinition::to_text() const {
+  const bool may_differ =
+      times == TimeOrder::kInstant && (differs_from_text || state == IndexState::kBuilding);
   JsonValue json = JsonValue::object({
-      {"version", JsonValue::integer(version)},
+      {"version", JsonValue::integer(may_differ ? 0 : version)},
       {"name", JsonValue::string(name)},
       {"state", JsonValue::string(std::string(to_string(state)))},
       {"message", JsonValue::string(message)},
@@ -138,7 +161,10 @@ std::string IndexDefinition::to_text() const {
       {"collation_version", JsonValue::string(collation_version)},
   });
   if (upgrading) json.as_object().push_back({"upgrading", JsonValue::boolean(true)});
-  if (accepts_lone_surrogates) {
+  if (has_old_operators) json.as_object().push_back({"old_operators", JsonValue::boolean(true)});
+  if (times == TimeOrder::kInstant) {
+    json.as_object().push_back({"instants", JsonValue::boolean(true)});
+  } else if (accepts_lone_surrogates) {
     json.as_object().push_back({"lone_surrogates", JsonValue::boolean(true)});
   }
   return to_json(json);

@@ -7,6 +7,7 @@
 
 #include "ashlar/index.h"
 #include "ashlar/result.h"
+#include "document/time_order.h"
 #include "index/index_keys.h"
 
 namespace ashlar {
@@ -32,6 +33,16 @@ struct IndexDefinition {
   // Not stored. JSON that is too deep fails the build of a new index. Any other build leaves it
   // out, as earlier releases did, so that an index that has worked is not lost.
   bool is_new = false;
+  // How its entries and its filter order times. FORMAT.md, "Times in indexes", explains how these
+  // three are stored so that release 0.6.0 is never misled.
+  TimeOrder times = TimeOrder::kText;
+  // With kInstant, once it is built: release 0.6.0 would give some document other entries.
+  bool differs_from_text = false;
+  // With kInstant: the filter is read with_old_operators(), as it always is with kText.
+  bool has_old_operators = false;
+
+  // For new entries in that order. The filter's operators keep their meaning.
+  IndexDefinition with_times(TimeOrder order) const;
 
   // Compact JSON.
   std::string to_text() const;

@@ -74,6 +74,10 @@ std::string trait_key(IndexId id, IndexTrait trait, std::size_t field) {
   return key;
 }
 
+IndexTrait trait_of(std::string_view trait_key) {
+  return static_cast<IndexTrait>(trait_key[trait_key.size() - 2]);
+}
+
 std::string entries_begin(IndexId id) {
   std::string key(kSystemKeysBegin);
   key.push_back(kEntries);

@@ -28,6 +28,13 @@ enum class IndexTrait : unsigned char {
   kManyValues = 1,
   // An array was too long to be entered as a whole; its elements were.
   kLongArrays = 2,
+  // Release 0.6.0 does not note the next two, so only an index that orders times by instant is sure
+  // to have them.
+  //
+  // A value in this field was a string, and not as an element of an array.
+  kStrings = 3,
+  // A value had a time that is not in the standard form. Its field is 0, whichever had the time.
+  kNonstandardTimes = 4,
 };
 
 std::string definition_key(IndexId id);
@@ -41,6 +48,7 @@ Result<IndexId> id_of_entry_key(std::string_view key);
 std::string progress_key(IndexId id);
 inline constexpr std::string_view kTraitValue = "1";
 std::string trait_key(IndexId id, IndexTrait trait, std::size_t field);
+IndexTrait trait_of(std::string_view trait_key);
 // All traits of an index lie in [traits_begin(id), end_of_prefix(traits_begin(id))).
 std::string traits_begin(IndexId id);
 // What all entries of an index begin with.

@@ -41,6 +41,20 @@ void compare_entries(const Index& index, const DocumentEntries& before,
   for (const std::string& trait : after.traits) out->add_trait(index, trait);
 }
 
+void add_traits_of_scalars(const Index& index, const ScalarText* found,
+                           const std::vector<std::size_t>& places, EntryChanges* out) {
+  using enum IndexTrait;
+  for (std::size_t field = 0; field < places.size(); ++field) {
+    const ScalarText& value = found[places[field]];
+    if (value.kind != ScalarText::Kind::kString) continue;
+    if (!index.is_trait_stored(kStrings, field))
+      out->add_trait(index, trait_key(index.id(), kStrings, field));
+    if (may_be_time(value.text) && !index.is_trait_stored(kNonstandardTimes, 0) &&
+        restated_time(value.text))
+      out->add_trait(index, trait_key(index.id(), kNonstandardTimes, 0));
+  }
+}
+
 Status apply_change(const EntryChange& change, TransactionState* transaction) {
   if (change.exclusive) return apply_unique_change(change, transaction);
   if (!change.added) return transaction->del(change.key);
@@ -123,6 +137,7 @@ Status IndexUpkeep::collect_from_scalars(std::string_view key, const Scalars* be
     if (after != nullptr) {
       ASHLAR_TRY_ASSIGN(has_fresh, index.make_entry(key, after->found(), upkept.places, &fresh));
     }
+    if (has_fresh) add_traits_of_scalars(index, after->found(), upkept.places, out);
     const bool same = has_old && has_fresh && old.key == fresh.key;
     if (has_old && !same) remove(index, old, out);
     if (has_fresh && !(same && same_expiry)) out->add(index, fresh, expires_at_ms);
@@ -144,7 +159,8 @@ Status IndexUpkeep::collect_from_parts(std::string_view key, const StoredValue* 
   if (!has_fresh.ok()) return about_document(user_key(key), has_fresh.status());
   const bool has_old = before != nullptr && parse_indexed_document(before->text, parts_, &old);
   if (!has_old && !*has_fresh) return {};
-  const bool has_same_parts = has_old && *has_fresh && same_expiry && compare_json(old, fresh) == 0;
+  const bool has_same_parts =
+      has_old && *has_fresh && same_expiry && compare_json(old, fresh, TimeOrder::kText) == 0;
   for (const Upkept& upkept : indexes_) {
     const Index& index = *upkept.index;
     // A filter can tell equal numbers apart, by their spelling.
@@ -175,7 +191,10 @@ Status apply_changes(const EntryChanges& changes, TransactionState* transaction)
   for (const EntryChanges::Trait& trait : changes.traits()) {
     ASHLAR_TRY_ASSIGN(const bool stored,
                       is_trait_stored(*trait.index, trait.key, transaction->engine()));
-    if (!stored) ASHLAR_TRY(transaction->set_until(trait.key, kTraitValue, 0));
+    if (stored) continue;
+    ASHLAR_TRY(transaction->set_until(trait.key, kTraitValue, 0));
+    if (const auto* const definition = trait.index->definition_along(trait.key))
+      ASHLAR_TRY(transaction->set_until(definition->first, definition->second, 0));
   }
   return {};
 }

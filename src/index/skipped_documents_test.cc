@@ -19,6 +19,7 @@ class SkippedDocumentsTest : public IndexTest {
     IndexDefinition definition = index("by_n")->definition();
     definition.state = IndexState::kReady;
     definition.accepts_lone_surrogates = false;
+    definition.times = TimeOrder::kText;
     const std::string key = definition_key(definition.id);
     const std::string text = definition.to_text();
     Commit commit;

@@ -63,7 +63,8 @@ Result<AggregateSpec> AggregateSpec::make(const Aggregate& aggregate) {
   return spec;
 }
 
-bool AggregateState::add(const AggregateSpec& spec, const JsonValue& document, uint64_t documents) {
+bool AggregateState::add(const AggregateSpec& spec, const JsonValue& document, uint64_t documents,
+                         TimeOrder times) {
   if (spec.kind == Aggregate::Kind::kCount) {
     count_ += documents;
     return false;
@@ -72,23 +73,24 @@ bool AggregateState::add(const AggregateSpec& spec, const JsonValue& document, u
   visit_path_values(document, spec.path, [&](const JsonValue* value) {
     if (value == nullptr) return false;
     if (!value->is_array()) {
-      is_extreme |= add_value(spec, *value);
+      is_extreme |= add_value(spec, *value, times);
       return false;
     }
-    for (const JsonValue& element : value->as_array()) is_extreme |= add_value(spec, element);
+    for (const JsonValue& element : value->as_array())
+      is_extreme |= add_value(spec, element, times);
     return false;
   });
   return is_extreme;
 }
 
-bool AggregateState::add_value(const AggregateSpec& spec, const JsonValue& value) {
+bool AggregateState::add_value(const AggregateSpec& spec, const JsonValue& value, TimeOrder times) {
   if (spec.kind == Aggregate::Kind::kSum || spec.kind == Aggregate::Kind::kAverage) {
     if (value.is_number()) add_number(value);
     return false;
   }
   if (value.is_null()) return false;
   std::string key;
-  append_order_key(value, false, &key);
+  append_order_key(value, false, &key, times);
   return take_extreme(spec, key, value);
 }
 

@@ -10,6 +10,7 @@
 #include "ashlar/query.h"
 #include "document/json_path.h"
 #include "document/json_value.h"
+#include "document/time_order.h"
 
 namespace ashlar {
 
@@ -30,7 +31,8 @@ class AggregateState {
  public:
   // Takes a document into account. True if it has the new minimum or maximum.
   // For a count it may stand for several.
-  bool add(const AggregateSpec& spec, const JsonValue& document, uint64_t documents = 1);
+  bool add(const AggregateSpec& spec, const JsonValue& document, uint64_t documents = 1,
+           TimeOrder times = TimeOrder::kInstant);
   void merge(const AggregateSpec& spec, const AggregateState& other);
   JsonValue result(const AggregateSpec& spec) const;
 
@@ -45,7 +47,7 @@ class AggregateState {
   std::size_t bytes() const { return sizeof(*this) + extreme_.size(); }
 
  private:
-  bool add_value(const AggregateSpec& spec, const JsonValue& value);
+  bool add_value(const AggregateSpec& spec, const JsonValue& value, TimeOrder times);
   void add_number(const JsonValue& value);
   // The sum of the numbers divided by `parts`; the sum itself may be beyond a double.
   double share_of_sum(double parts) const;

@@ -25,7 +25,7 @@ Status DistinctCursor::load() {
     if (!found) return {};
     std::string_view values = run_->row().order;
     text_.clear();
-    if (const auto text = text_in_order_key(values)) {
+    if (const auto text = text_in_order_key(values); text && !may_be_time(*text)) {
       append_json_string(*text, &text_);
       valid_ = true;
       return {};

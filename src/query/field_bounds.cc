@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <span>
 #include <utility>
 
 #include "base/key_prefix.h"
@@ -47,9 +48,9 @@ ValueSet values_of_pattern(const Pattern& pattern) {
 
 // The values that fulfil a condition on its path; false if it is not of that kind. *exact: all of
 // them do, and no value has to be looked at otherwise.
-bool condition_values(const FilterNode& node, ValueSet* values, bool* exact) {
+bool values_of_operand(const FilterNode& node, const JsonValue& operand, ValueSet* values,
+                       bool* exact) {
   *exact = true;
-  const JsonValue& operand = node.operand;
   switch (node.op) {
     case FilterOperator::kEqual:
       *values = ValueSet::point(operand);
@@ -79,6 +80,7 @@ bool condition_values(const FilterNode& node, ValueSet* values, bool* exact) {
       *exact = false;
       return true;
     case FilterOperator::kEqualIgnoringCase:
+    case FilterOperator::kContains:
       *values = values_of_type(ValueType::kString);
       *exact = false;
       return true;
@@ -89,6 +91,26 @@ bool condition_values(const FilterNode& node, ValueSet* values, bool* exact) {
     default:
       return false;
   }
+}
+
+// The same among the stored values.
+bool condition_values(const FilterNode& node, StoredTimes stored, ValueSet* values, bool* exact) {
+  const bool is_known =
+      node.times == TimeOrder::kInstant
+          ? values_of_operand(node, with_standard_times(node.operand), values, exact)
+          : values_of_operand(node, node.operand, values, exact);
+  if (is_known && has_wider_bounds(node, stored)) {
+    *values = values->with_all_forms_of_times();
+    *exact = false;
+  }
+  return is_known;
+}
+
+// The stored values that equal an item of the node's list.
+ValueSet values_of_item(const FilterNode& node, const JsonValue& item, StoredTimes stored) {
+  if (node.times == TimeOrder::kText) return ValueSet::point(item);
+  const ValueSet point = ValueSet::point(with_standard_times(item));
+  return stored == StoredTimes::kAsWritten ? point.with_all_forms_of_times() : point;
 }
 
 // --- Several conditions ------------------------------------------------------------------------
@@ -113,8 +135,11 @@ bool is_path(const SingularPath& path, const std::vector<PathStep>& steps) {
 class Bounds {
  public:
   // `of_element`: the paths start at an element of an array, and not at a document.
-  Bounds(std::vector<PathStep> field, bool single_valued, bool of_element)
-      : field_(std::move(field)), single_valued_(single_valued), of_element_(of_element) {}
+  Bounds(std::vector<PathStep> field, bool single_valued, bool of_element, StoredTimes stored)
+      : field_(std::move(field)),
+        single_valued_(single_valued),
+        of_element_(of_element),
+        stored_(stored) {}
 
   ValueSet of(const FilterNode& node) const {
     switch (node.op) {
@@ -136,7 +161,7 @@ class Bounds {
       default: {
         ValueSet values;
         bool exact = false;
-        if (!is_path(node.path, field_) || !condition_values(node, &values, &exact)) {
+        if (!is_path(node.path, field_) || !condition_values(node, stored_, &values, &exact)) {
           return ValueSet::all();
         }
         return values;
@@ -165,7 +190,8 @@ class Bounds {
     if (list.empty()) return {};
     ValueSet values = ValueSet::all();
     const std::size_t count = std::min(list.size(), kConsideredConditions);
-    for (std::size_t at = 0; at < count; ++at) values = both(values, ValueSet::point(list[at]));
+    for (std::size_t at = 0; at < count; ++at)
+      values = both(values, values_of_item(node, list[at], stored_));
     return values;
   }
 
@@ -186,7 +212,7 @@ class Bounds {
     if (child.op == FilterOperator::kExists) return ValueSet::point(JsonValue());
     ValueSet values;
     bool exact = false;
-    if (!condition_values(child, &values, &exact) || !exact) return ValueSet::all();
+    if (!condition_values(child, stored_, &values, &exact) || !exact) return ValueSet::all();
     if (!may_have_no_value(field_)) return values.complement();
     // A document without any value satisfies every negation, and is indexed under null.
     return ValueSet::union_of({values.complement(), ValueSet::point(JsonValue())});
@@ -209,7 +235,7 @@ class Bounds {
     const bool is_element = rest.empty();
     // Comparisons do not look at the elements of an array that is selected by position.
     if (is_element && !front.empty() && front.back().is_position()) return ValueSet::all();
-    ValueSet values = Bounds(std::move(rest), is_element, true).of(*node.children.front());
+    ValueSet values = Bounds(std::move(rest), is_element, true, stored_).of(*node.children.front());
     if (!is_element && values.contains(JsonValue())) return ValueSet::all();
     return values;
   }
@@ -217,6 +243,7 @@ class Bounds {
   const std::vector<PathStep> field_;
   const bool single_valued_;
   const bool of_element_;
+  const StoredTimes stored_;
 };
 
 // Combines the sets that `of_condition` gives for the conditions of `and` and `or`.
@@ -240,13 +267,36 @@ void collect_conjuncts(const FilterNode& filter, std::vector<const FilterNode*>*
   for (const FilterNodePtr& child : filter.children) conjuncts->push_back(child.get());
 }
 
-// Whether `sorted` has all values of the set.
-bool are_listed(const ValueSet& values, const JsonValue::Array& sorted) {
-  return std::all_of(
-      values.intervals().begin(), values.intervals().end(), [&](const ValueInterval& interval) {
-        return interval.is_point() &&
-               std::binary_search(sorted.begin(), sorted.end(), interval.low.value, comes_before);
-      });
+// Whether the node's list has all values of the set.
+bool are_listed(const ValueSet& values, const FilterNode& node) {
+  const auto is_less = [&](const JsonValue& a, const JsonValue& b) {
+    return compare_json(a, b, node.times) < 0;
+  };
+  return std::ranges::all_of(values.intervals(), [&](const ValueInterval& interval) {
+    return interval.is_point() &&
+           std::ranges::binary_search(node.sorted, interval.low.value, is_less);
+  });
+}
+
+// `field` is what is left of the path, from where the filter's paths start.
+FilterNodePtr without_searches(const FilterNode& filter, std::span<const PathStep> field) {
+  const std::vector<PathStep>& steps = filter.path.steps();
+  const std::size_t length = std::min(steps.size(), field.size());
+  if (!is_path(filter.path, {field.begin(), field.begin() + static_cast<std::ptrdiff_t>(length)}))
+    return nullptr;
+  field = field.subspan(length);
+  if (filter.op == FilterOperator::kContains && field.empty())
+    return make_comparison(FilterOperator::kAll, filter.path, filter.operand);
+  if (filter.op == FilterOperator::kAnyElement && (field.empty() || field.front().is_index))
+    return nullptr;
+  std::shared_ptr<FilterNode> copy;
+  for (std::size_t at = 0; at < filter.children.size(); ++at) {
+    FilterNodePtr child = without_searches(*filter.children[at], field);
+    if (child == nullptr) continue;
+    if (copy == nullptr) copy = std::make_shared<FilterNode>(filter);
+    copy->children[at] = std::move(child);
+  }
+  return copy;
 }
 
 bool implies_part(const FilterNode& filter, const FilterNode& part) {
@@ -258,26 +308,49 @@ bool implies_part(const FilterNode& filter, const FilterNode& part) {
   if (part.op == FilterOperator::kExists) return requires_value(filter, part.path);
   // First what the filter says, which is nothing in most cases: every query asks this of each
   // index, whose condition may have a long list.
-  const ValueSet values = field_bounds(filter, part.path, false);
+  const StoredTimes stored =
+      part.times == TimeOrder::kInstant ? StoredTimes::kRestated : StoredTimes::kAsWritten;
+  const ValueSet values = field_bounds(filter, part.path, false, stored);
   if (values.is_all()) return false;
   // Null may stand for a document without any value, which satisfies no comparison.
   if (may_have_no_value(part.path.steps()) && values.contains(JsonValue())) return false;
-  if (part.op == FilterOperator::kIn) return are_listed(values, part.sorted);
+  if (part.op == FilterOperator::kIn) return are_listed(values, part);
   ValueSet wanted;
   bool exact = false;
-  return condition_values(part, &wanted, &exact) && exact && wanted.includes(values);
+  return condition_values(part, stored, &wanted, &exact) && exact && wanted.includes(values);
 }
 
 }  // namespace
 
-ValueSet field_bounds(const FilterNode& filter, const SingularPath& field, bool single_valued) {
-  return Bounds(field.steps(), single_valued, false).of(filter);
+bool has_wider_bounds(const FilterNode& filter, StoredTimes stored) {
+  using enum FilterOperator;
+  if (stored == StoredTimes::kStandard || filter.op == kKey) return false;
+  if (!filter.children.empty()) {
+    return std::ranges::any_of(filter.children, [&](const FilterNodePtr& child) {
+      return has_wider_bounds(*child, stored);
+    });
+  }
+  if (filter.op == kMatches || filter.op == kContains || filter.op == kEqualIgnoringCase)
+    return stored == StoredTimes::kRestated;
+  if (filter.times == TimeOrder::kInstant) return stored == StoredTimes::kAsWritten;
+  const bool is_range = filter.op >= kLess && filter.op <= kGreaterEqual;
+  return stored == StoredTimes::kRestated && is_range && may_separate_times(filter.operand);
+}
+
+ValueSet field_bounds(const FilterNode& filter, const SingularPath& field, bool single_valued,
+                      StoredTimes stored) {
+  return Bounds(field.steps(), single_valued, false, stored).of(filter);
+}
+
+FilterNodePtr without_string_searches(const FilterNode& filter, const SingularPath& field) {
+  return without_searches(filter, field.steps());
 }
 
 ValueSet key_bounds(const FilterNode& filter) {
   const auto of_condition = [](const FilterNode& node) {
-    return node.op == FilterOperator::kKey ? field_bounds(*node.children.front(), {}, true)
-                                           : ValueSet::all();
+    return node.op == FilterOperator::kKey
+               ? field_bounds(*node.children.front(), {}, true, StoredTimes::kAsWritten)
+               : ValueSet::all();
   };
   return combine(filter, of_condition,
                  [](const auto& a, const auto& b) { return intersect(a, b); });
@@ -294,7 +367,8 @@ ValueSet caseless_bounds(const FilterNode& filter, const SingularPath& field) {
                  [](const auto& a, const auto& b) { return a.is_all() ? b : a; });
 }
 
-std::vector<ValueSet> required_points(const FilterNode& filter, const SingularPath& field) {
+std::vector<ValueSet> required_points(const FilterNode& filter, const SingularPath& field,
+                                      StoredTimes stored) {
   std::vector<const FilterNode*> conjuncts;
   collect_conjuncts(filter, &conjuncts);
   conjuncts.resize(std::min(conjuncts.size(), kConsideredConditions));
@@ -307,9 +381,9 @@ std::vector<ValueSet> required_points(const FilterNode& filter, const SingularPa
   };
   for (const FilterNode* one : conjuncts) {
     if (one->op == FilterOperator::kAll && is_path(one->path, field.steps())) {
-      for (const JsonValue& value : one->sorted) add(ValueSet::point(value));
+      for (const JsonValue& value : one->sorted) add(values_of_item(*one, value, stored));
     } else {
-      add(field_bounds(*one, field, false));
+      add(field_bounds(*one, field, false, stored));
     }
   }
   return points;

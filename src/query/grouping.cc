@@ -72,6 +72,7 @@ Result<std::unique_ptr<QueryRun>> GroupingSpec::start(QueryMoment moment, std::s
 
 Status Grouper::collect(QueryRun& run) {
   if (run.plan().covered) covered_run_ = &run;
+  times_ = run.spec().times;
   for (;;) {
     ASHLAR_TRY_ASSIGN(const bool found, run.next());
     if (!found) return finish();
@@ -95,8 +96,8 @@ Status Grouper::add(const Row& row) {
     }
     return false;
   });
-  const auto is_before = [](const JsonValue* a, const JsonValue* b) {
-    return comes_before(*a, *b);
+  const auto is_before = [this](const JsonValue* a, const JsonValue* b) {
+    return compare_json(*a, *b, times_) < 0;
   };
   std::ranges::stable_sort(elements, is_before);
   for (std::size_t at = 0; at < elements.size(); ++at) {
@@ -128,7 +129,7 @@ Status Grouper::respell_extremes(Group* group) {
 Status Grouper::add_to(JsonValue::Array values, const Row& row) {
   is_empty_ = false;
   std::string order;
-  for (const JsonValue& value : values) append_order_key(value, false, &order);
+  for (const JsonValue& value : values) append_order_key(value, false, &order, times_);
   auto [at, is_new] = groups_.try_emplace(std::move(order));
   Group& group = at->second;
   if (is_new) {
@@ -142,7 +143,8 @@ Status Grouper::add_to(JsonValue::Array values, const Row& row) {
   for (std::size_t number = 0; number < spec_.values.size(); ++number) {
     AggregateState& state = group.states[number];
     bytes_ -= is_new ? 0 : state.bytes();
-    if (state.add(spec_.values[number], row.document, row.count) && covered_run_ != nullptr) {
+    if (state.add(spec_.values[number], row.document, row.count, times_) &&
+        covered_run_ != nullptr) {
       group.extreme_keys.resize(spec_.values.size());
       bytes_ = bytes_ + row.key.size() - group.extreme_keys[number].size();
       group.extreme_keys[number] = row.key;

@@ -75,6 +75,7 @@ class Grouper {
   const GroupingSpec& spec_;
   // If its rows are made from index entries: values that results show are read from documents.
   QueryRun* covered_run_ = nullptr;
+  TimeOrder times_ = TimeOrder::kInstant;
   ExternalSorter sorter_;
   std::map<std::string, Group> groups_;  // by order keys of their values
   std::size_t bytes_ = 0;

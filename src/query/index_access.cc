@@ -40,7 +40,11 @@ ValueInterval collated(const ValueInterval& interval) {
 std::string bytes_of(const Index& index, std::size_t field, const std::string& front,
                      const ValueCut& cut, bool behind) {
   std::string bytes = front;
-  index.append_value(field, cut.value, &bytes);
+  if (index.collation() != nullptr) {
+    index.append_value(field, cut.value, &bytes);
+  } else {  // the start of a pattern may look like a time
+    append_order_key(cut.value, index.descending(field), &bytes, TimeOrder::kText);
+  }
   return behind ? end_of_prefix(bytes) : bytes;
 }
 
@@ -165,7 +169,7 @@ Status choose_rarest(const IndexAccess& access, const FilterNode& filter, std::s
   if (sets->back().intervals().size() != 1 || !std::ranges::all_of(*sets, &ValueSet::is_points)) {
     return {};
   }
-  const auto points = required_points(filter, access.index->path(sets->size() - 1));
+  const auto points = required_points(filter, access.index->path(sets->size() - 1), access.times);
   if (points.size() < 2) return {};
   std::vector<ValueSet> tried = *sets;
   double fewest = std::numeric_limits<double>::infinity();
@@ -216,7 +220,8 @@ std::size_t fields_before_order(const IndexAccess& access) {
 bool has_only_equalities(const FilterNode& filter) {
   using enum FilterOperator;
   if (filter.op != kAnd && filter.op != kAnyElement)
-    return filter.op == kEqual || filter.op == kAll || filter.op == kEqualIgnoringCase;
+    return filter.op == kEqual || filter.op == kAll || filter.op == kContains ||
+           filter.op == kEqualIgnoringCase;
   return std::ranges::all_of(
       filter.children, [](const FilterNodePtr& child) { return has_only_equalities(*child); });
 }
@@ -319,10 +324,12 @@ bool says_all(const IndexAccess& access, const FilterNode& filter) {
   if (index.collation() != nullptr) return false;
   for (std::size_t field = 0; field < access.bounded_values.size(); ++field) {
     const SingularPath& path = index.path(field);
-    if (!access.many_values[field] && is_exact(filter, path)) return true;
+    if (!access.many_values[field] && is_exact(filter, path) &&
+        !has_wider_bounds(filter, access.times))
+      return true;
     const JsonValue* const value = required_value(filter, path);
     if (value != nullptr && field < access.fixed_fields && !selects_position(path) &&
-        access.bounded_values[field].contains(*value))
+        access.bounded_values[field].contains(with_standard_times(*value)))
       return true;
   }
   return filter.op == FilterOperator::kAnd && filter.children.size() <= kConsideredConditions &&
@@ -395,7 +402,9 @@ FilterNodePtr make_entry_filter(const IndexAccess& access, const FilterNode& fil
     return nullptr;
   std::vector<FilterNodePtr> conditions;
   const auto add = [&](const FilterNode& condition) {
-    for (std::size_t field = 0; field < index.field_count(); ++field) {
+    const bool is_wider = has_wider_bounds(condition, access.times);
+    if (is_wider && access.times == StoredTimes::kRestated) return;  // it needs the stored text
+    for (std::size_t field = 0; field < index.field_count() && !is_wider; ++field) {
       if (is_exact(condition, index.path(field))) return;
     }
     if (is_answered(index, condition))
@@ -442,6 +451,68 @@ Result<bool> has_nested_arrays(const IndexAccess& access, const IndexBounds& arr
   return false;
 }
 
+// --- Times and strings -------------------------------------------------------------------------
+
+// Reads the trait only if the query depends on it.
+Result<StoredTimes> stored_times(IndexReader& reader, const QuerySpec& spec) {
+  if (reader.index().times() == TimeOrder::kText) return StoredTimes::kAsWritten;
+  if (spec.times == TimeOrder::kInstant &&
+      !has_wider_bounds(spec.filter.root(), StoredTimes::kRestated))
+    return StoredTimes::kRestated;
+  ASHLAR_TRY_ASSIGN(const bool has_others, reader.has_trait(IndexTrait::kNonstandardTimes, 0));
+  return has_others ? StoredTimes::kRestated : StoredTimes::kStandard;
+}
+
+// Whether the entries have lost a form of a time by which the query sorts or groups.
+bool lacks_text_order(const IndexAccess& access, const QuerySpec& spec) {
+  return access.times == StoredTimes::kRestated && spec.times == TimeOrder::kText;
+}
+
+// Entries with times as they are written are in the order of instants as long as they have none.
+// That takes one look for the field after the fixed ones, and is not known of later fields.
+Result<std::size_t> count_ordered_fields(const IndexAccess& access, const QuerySpec& spec,
+                                         IndexReader& reader) {
+  if (lacks_text_order(access, spec)) return std::size_t{0};
+  const std::size_t field = access.fixed_fields;
+  if (access.times != StoredTimes::kAsWritten || spec.times == TimeOrder::kText ||
+      field == access.index->field_count() || access.bounds.empty() ||
+      (spec.sort.empty() && !spec.distinct && !spec.counts_values))
+    return SIZE_MAX;
+  ASHLAR_TRY_ASSIGN(const auto front, access.index->front_of(access.bounds.front().from, field));
+  const std::pair<JsonValue, JsonValue> with_times[] = {
+      {JsonValue::string("0"), JsonValue::string("99999999")},
+      {JsonValue::object(), JsonValue::object({{"\xff", JsonValue()}})}};
+  for (const auto& [low, high] : with_times) {
+    IndexBounds bounds{std::string(front), std::string(front)};
+    access.index->append_value(field, low, &bounds.from);
+    access.index->append_value(field, high, &bounds.to);
+    if (access.index->descending(field)) std::swap(bounds.from, bounds.to);
+    const auto cursor = reader.entries(bounds, false, 1);
+    ASHLAR_TRY(cursor->status());
+    if (cursor->valid()) return field;
+  }
+  return field + 1;
+}
+
+// The filter without searches for strings that the index's documents do not have. Null if it stays
+// as it is.
+Result<FilterNodePtr> simplify_searches(const FilterNode& filter, IndexReader& reader,
+                                        IndexAccess* access) {
+  FilterNodePtr simpler;
+  if (!has_operator(filter, FilterOperator::kContains)) return simpler;
+  const Index& index = reader.index();
+  for (std::size_t field = 0; field < index.field_count(); ++field) {
+    FilterNodePtr without = without_string_searches(simpler ? *simpler : filter, index.path(field));
+    if (without == nullptr) continue;
+    ASHLAR_TRY_ASSIGN(const bool has_strings, index.times() == TimeOrder::kText
+                                                  ? true
+                                                  : reader.has_trait(IndexTrait::kStrings, field));
+    access->is_widened = access->is_widened || has_strings;
+    if (!has_strings) simpler = std::move(without);
+  }
+  return simpler;
+}
+
 }  // namespace
 
 bool is_usable(const Index& index, const std::string& prefix, const FilterNode& filter) {
@@ -475,17 +546,22 @@ Result<bool> rules_out(const std::shared_ptr<const Index>& index, const std::str
   return false;
 }
 
-Result<IndexAccess> make_index_access(std::shared_ptr<const Index> index, const FilterNode& filter,
-                                      ReadMoment& moment, std::string_view resumed) {
+Result<IndexAccess> make_index_access(std::shared_ptr<const Index> index, const FilterNode& written,
+                                      const QuerySpec& spec, ReadMoment& moment,
+                                      std::string_view resumed) {
   IndexAccess access;
   access.index = std::move(index);
   IndexReader reader(access.index, moment);
+  ASHLAR_TRY_ASSIGN(const FilterNodePtr simpler, simplify_searches(written, reader, &access));
+  const FilterNode& filter = simpler != nullptr ? *simpler : written;
+  ASHLAR_TRY_ASSIGN(access.times, stored_times(reader, spec));
+  access.is_widened = access.is_widened || has_wider_bounds(filter, access.times);
   std::vector<ValueSet> sets;
   sets.reserve(access.index->field_count());
   for (std::size_t field = 0; field < access.index->field_count(); ++field) {
     ASHLAR_TRY_ASSIGN(const bool many, reader.has_trait(IndexTrait::kManyValues, field));
     access.many_values.push_back(many);
-    ValueSet values = field_bounds(filter, access.index->path(field), !many);
+    ValueSet values = field_bounds(filter, access.index->path(field), !many, access.times);
     if (const Collation* rules = access.index->collation();
         rules != nullptr && rules->ignores_case()) {
       ValueSet caseless = caseless_bounds(filter, access.index->path(field));
@@ -500,6 +576,7 @@ Result<IndexAccess> make_index_access(std::shared_ptr<const Index> index, const 
   }
   BoundsBuilder(&access).build(sets);
   access.exact = says_all(access, filter);
+  ASHLAR_TRY_ASSIGN(access.ordered_fields, count_ordered_fields(access, spec, reader));
   const auto is_exclusive = [](const ValueSet& values) {
     return is_exact_operand(values.intervals().front().low.value);
   };
@@ -550,7 +627,8 @@ IndexOrder order_of(const IndexAccess& access, const QuerySpec& spec) {
     const std::size_t passed = has_direction ? access.fixed_fields : fields_before_order(access);
     while (field < passed && !same_path(index.path(field), wanted.path)) ++field;
     if (field == index.field_count() || !same_path(index.path(field), wanted.path) ||
-        access.many_values[field] || index.options().collation != spec.locale)
+        access.many_values[field] || field >= access.ordered_fields ||
+        index.options().collation != spec.locale)
       break;
     if (order.sort_fields == 0) order.first_field = field;
     if (field >= access.fixed_fields) {
@@ -568,6 +646,14 @@ IndexOrder order_of(const IndexAccess& access, const QuerySpec& spec) {
   return order;
 }
 
+uint64_t order_number(const IndexAccess& access, const QuerySpec& spec) {
+  const bool has_instants =
+      access.times == StoredTimes::kRestated ||
+      (access.times == StoredTimes::kStandard && spec.times == TimeOrder::kInstant);
+  return access.index->order_number() ^ (has_instants ? ResumePoint::kInstants : 0) ^
+         (access.is_widened && access.may_repeat() ? ResumePoint::kWidened : 0);
+}
+
 Result<std::optional<std::vector<IndexBounds>>> bounds_to_count(const IndexAccess& access,
                                                                 const QuerySpec& spec,
                                                                 ReadMoment& moment) {
@@ -576,7 +662,8 @@ Result<std::optional<std::vector<IndexBounds>>> bounds_to_count(const IndexAcces
   std::optional<std::vector<IndexBounds>> none;
   if (!spec.counts_values || spec.limit != UINT64_MAX || spec.skip != 0 || !access.exact ||
       access.known_entries || access.bounded_values.size() != field ||
-      field == index.field_count() || !same_path(index.path(field), spec.read_paths.front()) ||
+      field >= access.ordered_fields || field == index.field_count() ||
+      !same_path(index.path(field), spec.read_paths.front()) ||
       selects_position(index.path(field)) || !has_separate_fields(index) ||
       std::find(access.many_values.begin() + static_cast<std::ptrdiff_t>(field) + 1,
                 access.many_values.end(), true) != access.many_values.end())
@@ -595,12 +682,15 @@ Result<std::optional<std::vector<IndexBounds>>> bounds_to_count(const IndexAcces
 }
 
 bool covers(const IndexAccess& access, const QuerySpec& spec) {
+  const bool needs_text = access.times == StoredTimes::kRestated &&
+                          has_wider_bounds(spec.filter.root(), StoredTimes::kRestated);
+  if (needs_text || lacks_text_order(access, spec)) return false;
   return std::ranges::none_of(access.many_values, std::identity()) &&
          has_separate_fields(*access.index) && has_all_fields(*access.index, spec);
 }
 
 bool may_skip_values(const IndexAccess& access, const QuerySpec& spec) {
-  if (access.known_entries) return false;
+  if (access.known_entries || access.ordered_fields == 0) return false;
   const Index& index = *access.index;
   // What the filter says of other fields may hold for a later entry with the same value.
   const bool says_values =

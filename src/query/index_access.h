@@ -23,10 +23,12 @@ bool may_help(const Index& index, const QuerySpec& spec);
 Result<bool> rules_out(const std::shared_ptr<const Index>& index, const std::string& prefix,
                        const FilterNode& filter, ReadMoment& moment);
 
-// The part of a usable index that holds all documents that match. `resumed` holds the values of the
-// entry after which a scan of the index continues, if any. Errors of reading.
+// The part of a usable index that holds all documents that match `filter`, which is the query's or
+// a part of it. `resumed` holds the values of the entry after which a scan of the index continues,
+// if any. Errors of reading.
 Result<IndexAccess> make_index_access(std::shared_ptr<const Index> index, const FilterNode& filter,
-                                      ReadMoment& moment, std::string_view resumed = {});
+                                      const QuerySpec& spec, ReadMoment& moment,
+                                      std::string_view resumed = {});
 
 // Entries of this part, if there are no more than `most`. Errors of reading.
 Result<std::optional<uint64_t>> count_entries(const IndexAccess& access, ReadMoment& moment,
@@ -34,6 +36,9 @@ Result<std::optional<uint64_t>> count_entries(const IndexAccess& access, ReadMom
 
 // How entries of this part come in the order of the sort fields, or of the first few of them.
 IndexOrder order_of(const IndexAccess& access, const QuerySpec& spec);
+
+// Plan::index for a scan of this part, without ResumePoint::kOrderedTies.
+uint64_t order_number(const IndexAccess& access, const QuerySpec& spec);
 
 // Bounds in which counting the entries of each value answers QuerySpec::counts_values, if there are
 // such. They leave out whole arrays. Errors of reading.

@@ -70,6 +70,9 @@ class IndexScanSource : public RowSource {
     bool reverse = false;
   };
 
+  // Among entries with equal values.
+  bool do_keys_ascend() const { return order_.orders_ties || !order_.reverse; }
+
   bool holds_ties() const {
     return ranges_.front().reverse && order_.orders_ties && is_whole_order_;
   }
@@ -103,9 +106,10 @@ class IndexScanSource : public RowSource {
       shown_ = {ties, after.key};
     }
     for (const Range& range : std::exchange(ranges_, {})) {
+      // The key of a unique index's entry ends with its values, whichever document has them now.
+      if (index_.options().unique && !shown_.first.empty() && do_keys_ascend())
+        add_range(range.bounds, ties, ties + '\0', false);
       if (order_.orders_ties && !are_ties_sorted_later) {
-        // The key of a unique index's entry ends with its values.
-        if (index_.options().unique) add_range(range.bounds, ties, ties + '\0', false);
         add_range(range.bounds, place, order_.reverse ? end_of_prefix(ties) : "", false);
         if (order_.reverse) add_range(range.bounds, "", ties, true);
       } else {
@@ -132,7 +136,8 @@ class IndexScanSource : public RowSource {
     for (std::size_t field = 0; field < order_.sort_fields; ++field) {
       ASHLAR_TRY_ASSIGN(const JsonValue value,
                         take_order_key(&sort_key, spec_.sort[field].descending));
-      append_order_key(value, index_.descending(order_.first_field + field), &values);
+      append_order_key(value, index_.descending(order_.first_field + field), &values,
+                       TimeOrder::kText);
     }
     return values;
   }
@@ -174,7 +179,7 @@ class IndexScanSource : public RowSource {
     const std::string_view key = user_key(entry.key);
     if (!has_only_prefix_ && !key.starts_with(spec_.prefix)) return false;
     if (shown_.first.empty() || entry.values != shown_.first) return true;
-    return order_.orders_ties ? key > shown_.second : key != shown_.second;
+    return do_keys_ascend() ? key > shown_.second : key < shown_.second;
   }
 
   bool wants_all() const {

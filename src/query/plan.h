@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "index/index_reader.h"
+#include "query/field_bounds.h"
 #include "query/query_spec.h"
 #include "query/value_set.h"
 
@@ -28,6 +29,12 @@ struct IndexAccess {
   bool in_key_order = false;
   // By field: whether documents may have several values in it.
   std::vector<bool> many_values;
+  // Of the entries. It may say kRestated for kStandard where that makes no difference.
+  StoredTimes times = StoredTimes::kRestated;
+  // From this field on, the entries may order times otherwise than the query does.
+  std::size_t ordered_fields = SIZE_MAX;
+  // The bounds are wider than release 0.6.0 made them, or may become so.
+  bool is_widened = false;
   double entries = 0;  // estimated, unless they are known
   // All entries within the bounds, ascending, if they are known to be few.
   struct KnownEntry {
@@ -123,8 +130,7 @@ struct Plan {
   std::string name;
   double cost = 0;  // microseconds, roughly
   RowOrder order = RowOrder::kByKey;
-  uint64_t index =
-      0;  // Index::order_number(), if it is an index's; salted for IndexOrder::orders_ties
+  uint64_t index = 0;  // Index::order_number(), if it is an index's, with the marks of ResumePoint
   bool covered = false;
 };
 

@@ -111,7 +111,7 @@ class Planner {
       if (!is_usable(*index, spec_.prefix, spec_.filter.root())) continue;
       if (forced().empty() && !may_help(*index, spec_)) continue;
       ASHLAR_TRY_ASSIGN(IndexAccess access,
-                        make_index_access(index, spec_.filter.root(), moment_, resumed));
+                        make_index_access(index, spec_.filter.root(), spec_, moment_, resumed));
       const bool is_enough = access.index->options().unique && access.in_key_order &&
                              access.entries <= 1 && forced().empty() && !spec_.after;
       accesses_.push_back(std::make_shared<const IndexAccess>(std::move(access)));
@@ -204,6 +204,7 @@ class Planner {
     switch (filter.op) {
       case FilterOperator::kIn:
       case FilterOperator::kAll:
+      case FilterOperator::kContains:
         return std::log2(static_cast<double>(filter.sorted.size()) + 2);
       default: {
         double conditions = filter.children.empty() ? 1 : 0;
@@ -340,7 +341,7 @@ class Planner {
                         IndexReader(access->index, moment_).entries_per_value(1));
       add_value_scan(access, access->entries / sharing);
     }
-    const uint64_t number = index.order_number();
+    const uint64_t number = order_number(*access, spec_);
     const bool is_longer = !spec_.sort.empty() && order.end_field < index.field_count();
     order.orders_ties = spec_.after ? spec_.after->index == (number ^ ResumePoint::kOrderedTies)
                                     : order.reverse || order.merged_fields > 0 || is_longer;
@@ -493,7 +494,7 @@ class Planner {
     std::optional<IndexAccess> best;
     for (const auto& index : indexes_) {
       if (!is_usable(*index, spec_.prefix, filter)) continue;
-      ASHLAR_TRY_ASSIGN(IndexAccess access, make_index_access(index, filter, moment_));
+      ASHLAR_TRY_ASSIGN(IndexAccess access, make_index_access(index, filter, spec_, moment_));
       if (access.has_bounds() && (!best || access.entries < best->entries)) {
         best = std::move(access);
       }
@@ -543,9 +544,10 @@ class Planner {
       if (may_be_chosen(plan) && (best == nullptr || plan.cost < best->cost)) best = &plan;
     }
     if (best == nullptr && spec_.after && !spec_.after->plan.empty()) {
-      return Status::invalid_argument(
-          "the resume token goes on in the order of \"" + spec_.after->plan +
-          "\", which was dropped or has several values of a document now: begin anew");
+      return Status::invalid_argument("the resume token goes on in the order of \"" +
+                                      spec_.after->plan +
+                                      "\", which was dropped or has several values of a document "
+                                      "now, or orders them otherwise: begin anew");
     }
     if (best == nullptr) {
       return Status::invalid_argument("the plan \"" + forced() +

@@ -1,5 +1,6 @@
 #include "query/query_run.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/key_space.h"
@@ -41,7 +42,7 @@ Status leave_order_of(const Index& index, QuerySpec* spec) {
     std::size_t field = 0;
     while (field < values.size() && !same_path(index.path(field), path)) ++field;
     if (is_key || field == values.size()) return {};  // the planner refuses the token
-    append_order_key(values[field], descending, &sorted.order);
+    append_order_key(values[field], descending, &sorted.order, TimeOrder::kText);
   }
   spec->after = std::move(sorted);
   return {};
@@ -83,10 +84,22 @@ Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec spec, QueryMoment mo
                                                   FieldCounts* field_counts) {
   spec.is_loop = moment.is_loop;
   spec.may_change = moment.may_change;
+  const auto take_times = [&](uint64_t marks) {
+    spec.times = (marks & ResumePoint::kInstants) != 0 ? TimeOrder::kInstant : TimeOrder::kText;
+  };
+  spec.times = moment.times;
+  if (spec.after && spec.after->follows_sort()) take_times(spec.after->index);
   for (const auto& index : moment.indexes) {
     if (!spec.after || spec.after->plan != "index " + index->name()) continue;
-    const uint64_t marks = spec.after->index ^ index->order_number() ^ ResumePoint::kOtherValues;
-    if ((marks == 0 || marks == ResumePoint::kOrderedTies) && !leave_order_of(*index, &spec).ok())
+    const auto is_known = [](uint64_t marks) {
+      constexpr uint64_t kSmallMarks = ResumePoint::kInstants | ResumePoint::kWidened;
+      return marks <= kSmallMarks || (marks ^ ResumePoint::kOrderedTies) <= kSmallMarks;
+    };
+    uint64_t marks = spec.after->index ^ index->order_number();
+    const bool has_other_values = is_known(marks ^ ResumePoint::kOtherValues);
+    if (has_other_values) marks ^= ResumePoint::kOtherValues;
+    take_times(std::min(marks, marks ^ ResumePoint::kOrderedTies));
+    if (has_other_values && !leave_order_of(*index, &spec).ok())
       return Status::invalid_argument("no resume token");
   }
   std::unique_ptr<QueryRun> run(new QueryRun(std::move(spec), std::move(moment)));
@@ -136,6 +149,8 @@ std::string QueryRun::resume_token() const {
   if (plan_.order == RowOrder::kByIndex) {
     point.plan = plan_.name;
     point.index = plan_.index;
+  } else if (plan_.order == RowOrder::kSorted && spec_.times == TimeOrder::kInstant) {
+    point.index = ResumePoint::kInstants;
   }
   point.order = row_.order;
   point.key = row_.key;

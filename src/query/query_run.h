@@ -32,6 +32,7 @@ struct QueryMoment {
   bool is_loop = false;                     // a transaction's find(), whose caller takes the rows
   bool may_change = false;                  // the transaction may write between two rows
   ExpiringReads* expiring_reads = nullptr;  // records the rows, unless it is null
+  TimeOrder times = TimeOrder::kInstant;    // QuerySpec::times, unless a token decides
 };
 
 // Plans a query when it is made, and runs it while rows are taken.

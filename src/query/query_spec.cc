@@ -126,7 +126,8 @@ WantedParts QuerySpec::wanted_parts() const {
 uint64_t QuerySpec::fingerprint() const {
   std::string text;
   append_prefixed(&text, prefix);
-  append_prefixed(&text, filter.to_json());
+  // Clients and servers of release 0.6.0 must get the same number from the same text.
+  append_prefixed(&text, Filter(with_old_operators(filter.shared_root())).to_json());
   for (const SortPath& field : sort) {
     append_prefixed(&text, field.path.to_string());
     text.push_back(field.descending ? 'd' : 'a');

@@ -67,6 +67,7 @@ struct QuerySpec {
   bool may_change = false;  // QueryMoment::may_change
   bool is_loop = false;     // QueryMoment::is_loop
   std::optional<ResumePoint> after;
+  TimeOrder times = TimeOrder::kInstant;  // of the sort or the groups; not of the filter
   std::string forced_plan;
   bool may_fall_back = true;  // see PlanNode::fallbacks
   std::function<bool(uint64_t looked_at)> progress;

@@ -25,6 +25,11 @@ struct ResumePoint {
   // IndexOrder::orders_ties, and the second a token that was made for other values in the filter.
   static constexpr uint64_t kOrderedTies = 0x9e3779b97f4a7c15;
   static constexpr uint64_t kOtherValues = 0xc2b2ae3d27d4eb4f;
+  // So are these: the order is TimeOrder::kInstant, and IndexAccess::is_widened decides at which of
+  // its entries a document is shown. The pages after a token without the first keep the order of
+  // text, in which earlier releases have begun them.
+  static constexpr uint64_t kInstants = 1;
+  static constexpr uint64_t kWidened = 2;
 
   uint64_t fingerprint = 0;  // QuerySpec::fingerprint()
   // The plan in whose index's order the rest follows, as QueryOptions::plan names it. Empty: by

@@ -24,15 +24,15 @@ void append_sort_key(const QuerySpec& spec, std::string_view key, const JsonValu
     const JsonValue* first = nullptr;
     JsonValue collated;  // *first, if that is the sort key of a string
     const auto is_first = [&](const JsonValue& value) {
-      return first == nullptr ||
-             (field.descending ? compare_json(*first, value) : compare_json(value, *first)) < 0;
+      return first == nullptr || (field.descending ? compare_json(*first, value, spec.times)
+                                                   : compare_json(value, *first, spec.times)) < 0;
     };
     const auto consider = [&](const JsonValue& value) {
       if (spec.collation == nullptr || !value.is_string()) {
         if (is_first(value)) first = &value;
         return;
       }
-      JsonValue place = JsonValue::string(spec.collation->sort_key(value.as_text()));
+      JsonValue place = JsonValue::string(spec.collation->sort_key(value.as_text(), spec.times));
       if (!is_first(place)) return;
       collated = std::move(place);
       first = &collated;
@@ -45,7 +45,7 @@ void append_sort_key(const QuerySpec& spec, std::string_view key, const JsonValu
       }
       return false;
     });
-    append_order_key(*first, field.descending, out);
+    append_order_key(*first, field.descending, out, spec.times);
   }
 }
 

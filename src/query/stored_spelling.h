@@ -8,9 +8,10 @@
 
 namespace ashlar {
 
-// Entries keep neither the digits of a number nor the order of an object's members.
+// Entries keep neither the digits of a number, nor the order of an object's members, nor the form
+// of a time.
 inline bool may_be_spelled_otherwise(const JsonValue& value) {
-  return value.is_number() || value.is_object();
+  return value.is_number() || value.is_object() || has_time(value);
 }
 
 // Replaces *value by the equal value at `path` of the document, if there is one.

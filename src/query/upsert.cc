@@ -32,7 +32,7 @@ void collect_equalities(const FilterNode& filter, std::vector<Equality>* equalit
   } else if (filter.op == FilterOperator::kEqual ||
              filter.op == FilterOperator::kEqualIgnoringCase) {
     equalities->push_back({&filter.path, &filter.operand});
-  } else if (filter.op == FilterOperator::kAll ||
+  } else if (filter.op == FilterOperator::kAll || filter.op == FilterOperator::kContains ||
              (filter.op == FilterOperator::kIn && filter.sorted.size() == 1)) {
     for (const JsonValue& value : filter.sorted) equalities->push_back({&filter.path, &value});
   }

@@ -64,12 +64,13 @@ std::string describe_interval(const ValueInterval& interval) {
 }  // namespace
 
 bool is_below(const ValueCut& a, const ValueCut& b) {
-  const std::weak_ordering order = compare_json(a.value, b.value);
+  const std::weak_ordering order = compare_json(a.value, b.value, TimeOrder::kText);
   return order < 0 || (order == 0 && !a.behind && b.behind);
 }
 
 bool ValueInterval::is_point() const {
-  return high && !low.behind && high->behind && compare_json(low.value, high->value) == 0;
+  return high && !low.behind && high->behind &&
+         compare_json(low.value, high->value, TimeOrder::kText) == 0;
 }
 
 ValueSet::ValueSet(std::vector<ValueInterval> intervals) {
@@ -145,6 +146,27 @@ bool ValueSet::overlaps_arrays() const {
       });
   if (ends_before) return false;
   return !intersect(*this, within_class(JsonValue::array(), {}, {})).is_empty();
+}
+
+ValueSet ValueSet::with_all_forms_of_times() const {
+  std::vector<ValueInterval> wider = intervals_;
+  for (ValueInterval& interval : wider) {
+    if (interval.is_point() && !has_time(interval.low.value)) continue;
+    if (const JsonValue& low = interval.low.value; may_separate_times(low)) {
+      interval.low =
+          low.is_string()
+              ? std::min(interval.low,
+                         ValueCut::before(JsonValue::string(lowest_form_from(low.as_text()))),
+                         is_below)
+              : bounds_of_class(low).first;
+    }
+    if (!interval.high || !may_separate_times(interval.high->value)) continue;
+    const JsonValue high = interval.high->value;
+    interval.high = high.is_string()
+                        ? ValueCut::before(JsonValue::string(highest_form_to(high.as_text())))
+                        : bounds_of_class(high).second;
+  }
+  return ValueSet(std::move(wider));
 }
 
 ValueSet ValueSet::complement() const {

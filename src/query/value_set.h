@@ -1,4 +1,4 @@
-// Sets of JSON values as intervals of their order.
+// Sets of JSON values as intervals of their order, in which times are text (TimeOrder::kText).
 #pragma once
 
 #include <optional>
@@ -52,6 +52,8 @@ class ValueSet {
   bool includes(const ValueSet& other) const;
   bool overlaps_arrays() const;
 
+  // A set that has both a time and its standard form if this one has either.
+  ValueSet with_all_forms_of_times() const;
   ValueSet complement() const;
   friend ValueSet intersect(const ValueSet& a, const ValueSet& b);
   static ValueSet union_of(const std::vector<ValueSet>& sets);

@@ -566,6 +566,8 @@ Result<std::vector<TransactionState::Extension>> TransactionState::find_extensio
 Status TransactionState::validate_writes(const LatestState& latest, SequenceNumber since) const {
   if (ASHLAR_MUTANT("writes-not-validated") || !latest.has_commits_since(since)) return {};
   for (const WriteSet::Write& write : writes_.journal()) {
+    // Documents that have nothing else in common may both be the first with a trait of an index.
+    if (is_index_key(write.key) && write.key[2] == '\0') continue;
     ASHLAR_TRY(write.kind == EntryKind::kDeleteRange
                    ? check_range_unchanged(latest, write.key, write.value, since)
                    : check_unchanged(latest, write.key, hash_key(write.key), since));

@@ -133,6 +133,31 @@ def compare_queries(twins, rounds):
                          "MIN", "name", "MAX", "tags", "AS", "last", "LIMIT", 40)
 
 
+def test_times_in_unlike_forms_merge_as_instants(twins):
+    offsets = [0, 5, -9, 2, -3]
+    times = [f"2026-05-04T{12 + offsets[n % 5]:02}:{n:02}:00{offsets[n % 5]:+03}:00"
+             for n in range(30)]
+    keys = [b"event:%d" % n for n in range(30)]
+    for index in (), ("UNIQUE",):
+        twins.same("ASH.INDEX", "CREATE", "at", "PREFIX", "event:", "FIELD", "at", *index)
+        twins.load((key, json.dumps({"at": at})) for key, at in zip(keys, times))
+        for plan in "scan", "index at":
+            find = "ASH.FIND", "event:", "", "SORTBY", "at", "KEYSONLY", "PLAN", plan
+            assert twins.same(*find)[1] == keys
+            twins.same_pages(*find, "LIMIT", 7)
+            assert twins.same("ASH.COUNT", "event:", 'at < "2026-05-04T12:10Z"', "PLAN", plan) == 10
+        if index:
+            for number in range(4):
+                taken = twins.client("SET", f"event:x{number}", '{"at": "2026-05-04 12:01Z"}')
+                assert "unique index 'at'" in taken
+        twins.same("ASH.INDEX", "DROP", "at")
+    assert [*map(json.loads, twins.same("ASH.DISTINCT", "event:", "", "at")[1])] == times
+    twins.same_pages("ASH.DISTINCT", "event:", "", "at", "LIMIT", 7)
+    latest = twins.same("ASH.GROUP", "event:", "", "MAX", "at", "AS", "at")[1]
+    assert json.loads(latest[0]) == {"at": times[-1]}
+    twins.same("ASH.DELETE", "event:", "{}")
+
+
 def test_queries_equal_those_of_one_server(twins):
     compare_queries(twins, 12)
     for command in [("ASH.RANGE", "", ""), ("ASH.PREFIX", "", "REV"), ("ASH.PREFIX", "none"),

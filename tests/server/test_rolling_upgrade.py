@@ -111,6 +111,18 @@ def check_queries_and_indexes(node):
     assert set(keys) == set(people)
 
 
+def check_times(cluster, node):
+    """A cluster sorts them as text while it has a node of 0.6.0, and never in a mixed order."""
+    by_instant = [b"event:%d" % number for number in range(9)]
+    for number, key in enumerate(by_instant):
+        at = f"2026-05-04T{20 - number}:0{number}:00+0{8 - number}:00"
+        assert cluster.client()("SET", key, '{"at": "%s"}' % at) == "OK"
+    by_time = "ASH.FIND", "event:", "", "SORTBY", "at", "KEYSONLY", "LIMIT", 5
+    token, page = ask_until_executed(node, *by_time)
+    page += ask_until_executed(node, *by_time, "AFTER", token)[1]
+    assert page in (by_instant, by_instant[::-1])
+
+
 def check_scripts_and_messages(cluster, node):
     assert ask(node, "SCRIPT", "FLUSH") == "OK"
     script = ask(node, "SCRIPT", "LOAD", f"return {node.port} + redis.call('LLEN', KEYS[1])")
@@ -130,6 +142,7 @@ def check_through_each_node(cluster):
     for node in cluster.members():
         check_queries_and_indexes(node)
         check_scripts_and_messages(cluster, node)
+        check_times(cluster, node)
 
 
 def test_a_cluster_upgrades_node_by_node(tmp_path, old, new):

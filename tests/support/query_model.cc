@@ -12,6 +12,35 @@ namespace {
 using Kind = ModelFilter::Kind;
 using MaybeValue = std::optional<ModelJson>;  // nothing: missing
 
+// Times, each with the text that it sorts as. Some lie on another day than their text says.
+const std::map<std::string, std::string> kTimes{
+    {"2026-05-04T08:00:00.000Z", "2026-05-04T08:00:00.000Z"},
+    {"2026-05-04T07:00:00.000Z", "2026-05-04T07:00:00.000Z"},
+    {"2026-05-04T08:00:00Z", "2026-05-04T08:00:00.000Z"},
+    {"2026-05-04T09:00:00+02:00", "2026-05-04T07:00:00.000Z"},
+    {"2026-05-04 08:00:00.000000+00:00", "2026-05-04T08:00:00.000Z"},
+    {"2026-05-04T08:00:00.00025Z", "2026-05-04T08:00:00.000Z25"},
+    {"2026-05-04T08:00:00.5Z", "2026-05-04T08:00:00.500Z"},
+    {"2026-05-05T01:00:00+0300", "2026-05-04T22:00:00.000Z"},
+    {"2026-05-03T23:00-08", "2026-05-04T07:00:00.000Z"},
+    {"2026-05-04T23:30:00-01:00", "2026-05-05T00:30:00.000Z"},
+    {"2027-01-01T00:30:00+01:00", "2026-12-31T23:30:00.000Z"}};
+// Strings that sort among them.
+const std::vector<std::string> kNearTimes{"2026-05-04", "2026-05-05", "2026-05-04T08:30", "2027",
+                                          "2026-05-04T09"};
+
+ModelJson as_instant(const ModelJson& value) {
+  const auto time = value.is_string() ? kTimes.find(value) : kTimes.end();
+  return time != kTimes.end() ? ModelJson(time->second) : value;
+}
+
+bool holds_time(const ModelJson& value) {
+  if (value.is_structured()) return std::any_of(value.begin(), value.end(), holds_time);
+  return value.is_string() && kTimes.contains(value);
+}
+
+int compare_values(const ModelJson& a, const ModelJson& b, bool by_instant);
+
 int rank(const ModelJson& value) {
   if (value.is_null()) return 0;
   if (value.is_boolean()) return 1;
@@ -102,7 +131,8 @@ bool any_equals(const ModelFilter& filter, const ModelJson& document, const Mode
 template <typename Predicate>
 bool any_ordered(const ModelFilter& filter, const ModelJson& document, Predicate holds) {
   return any_compared(filter, document, [&](const ModelJson& value) {
-    return rank(value) == rank(filter.operand) && holds(compare_model(value, filter.operand));
+    return rank(value) == rank(filter.operand) &&
+           holds(compare_values(value, filter.operand, holds_time(filter.operand)));
   });
 }
 
@@ -190,6 +220,10 @@ ModelJson spell(const ModelFilter& filter) {
       return condition("$nin", filter.operand);
     case Kind::kAll:
       return condition("$all", filter.operand);
+    case Kind::kContains:
+      return condition("$contains", filter.operand);
+    case Kind::kNull:
+      return condition("$eq", nullptr);
     case Kind::kExists:
       return condition("$exists", true);
     case Kind::kMissing:
@@ -224,8 +258,16 @@ ModelJson spell(const ModelFilter& filter) {
 const std::vector<std::string> kFields{"a",   "b",     "tags",   "c.d",   "s",
                                        "c.0", "c.0.d", "tags.1", "e-mail"};
 
+std::string random_time(Random* random) {
+  if (random->one_in(4)) return kNearTimes[random->below(kNearTimes.size())];
+  return std::next(kTimes.begin(), static_cast<int>(random->below(kTimes.size())))->first;
+}
+
 ModelJson random_scalar(Random* random) {
-  switch (random->below(8)) {
+  switch (random->below(10)) {
+    case 8:
+    case 9:
+      return random_time(random);
     case 0:
       return nullptr;
     case 1:
@@ -258,13 +300,17 @@ ModelJson random_value(Random* random) {
 ModelFilter random_condition(Random* random, const std::string& field, bool in_element) {
   ModelFilter filter;
   filter.field = field;
-  filter.kind = static_cast<Kind>(random->below(in_element ? 9 : 19));
+  filter.kind = static_cast<Kind>(random->below(in_element ? 9 : 21));
   filter.operand = random_value(random);
   switch (filter.kind) {
     case Kind::kIn:
     case Kind::kNotIn:
     case Kind::kAll:
       filter.operand = random_list(random, 3);
+      break;
+    case Kind::kContains:
+      filter.operand = random_list(random, 2);
+      if (random->one_in(2)) filter.operand = ModelJson::array({random->one_in(2) ? "x" : "p"});
       break;
     case Kind::kType: {
       const char* const types[] = {"null",  "bool",   "number", "integer", "string",
@@ -274,6 +320,7 @@ ModelFilter random_condition(Random* random, const std::string& field, bool in_e
     }
     case Kind::kPrefix:
       filter.operand = std::string(1, static_cast<char>('p' + random->below(5)));
+      if (random->one_in(2)) filter.operand = random_time(random).substr(0, random->between(4, 19));
       break;
     case Kind::kModulo:
       filter.operand = {random->between(1, 4), static_cast<int>(random->below(4)) - 1};
@@ -308,9 +355,8 @@ ModelFilter random_condition(Random* random, const std::string& field, bool in_e
   return filter;
 }
 
-}  // namespace
-
-int compare_model(const ModelJson& a, const ModelJson& b) {
+int compare_values(const ModelJson& a, const ModelJson& b, bool by_instant) {
+  if (by_instant && a.is_string()) return compare_values(as_instant(a), as_instant(b), false);
   if (rank(a) != rank(b)) return rank(a) < rank(b) ? -1 : 1;
   if (!a.is_structured()) return a < b ? -1 : (b < a ? 1 : 0);
   // The library orders nested values of different types in its own way. Members come by name.
@@ -318,9 +364,15 @@ int compare_model(const ModelJson& a, const ModelJson& b) {
   for (auto one = a.begin(); one != a.end(); ++one, ++other) {
     if (other == b.end()) return 1;
     if (a.is_object() && one.key() != other.key()) return one.key() < other.key() ? -1 : 1;
-    if (const int order = compare_model(*one, *other); order != 0) return order;
+    if (const int order = compare_values(*one, *other, by_instant); order != 0) return order;
   }
   return other == b.end() ? 0 : -1;
+}
+
+}  // namespace
+
+int compare_model(const ModelJson& a, const ModelJson& b) {
+  return compare_values(a, b, true);
 }
 
 bool ModelFilter::matches(const ModelJson& document) const {
@@ -345,6 +397,16 @@ bool ModelFilter::matches(const ModelJson& document) const {
       return std::none_of(operand.begin(), operand.end(), equals);
     case Kind::kAll:
       return !operand.empty() && std::all_of(operand.begin(), operand.end(), equals);
+    case Kind::kContains:
+      return !operand.empty() && std::ranges::all_of(operand, [&](const ModelJson& part) {
+        return equals(part) ||
+               std::ranges::any_of(values_at(document, field), [&](const MaybeValue& value) {
+                 return part.is_string() && value && value->is_string() &&
+                        value->get<std::string>().contains(part.get<std::string>());
+               });
+      });
+    case Kind::kNull:
+      return equals(nullptr);
     case Kind::kExists:
       return has_value(*this, document);
     case Kind::kMissing:
@@ -421,13 +483,17 @@ std::string ModelFilter::to_text() const {
     case Kind::kNotIn:
       return path + " not in " + list_text(operand);
     case Kind::kAll:
+      return path + " has all " + list_text(operand);
+    case Kind::kContains:
       return path + " contains all " + list_text(operand);
+    case Kind::kNull:
+      return path + " is null";
     case Kind::kExists:
       return path + " exists";
     case Kind::kMissing:
       return path + " is missing";
     case Kind::kType:
-      return path + " is " + operand.get<std::string>();
+      return path + (operand == "null" ? " is stored " : " is ") + operand.get<std::string>();
     case Kind::kPrefix:
       return path + " starts with " + operand.dump();
     case Kind::kModulo:
@@ -521,6 +587,7 @@ ModelJson model_sort_value(const ModelJson& document, const std::string& field, 
   }
   for (ModelJson& value : all) {
     if (!ignores_case || !value.is_string()) continue;
+    value = as_instant(value);
     for (char& letter : value.get_ref<std::string&>())
       letter = static_cast<char>(std::tolower(letter));
   }

@@ -34,13 +34,15 @@ struct ModelFilter {
     kNotNull,
     kModulo,
     kLike,
+    kContains,
+    kNull,
     kAnd,
     kOr,
     kNot
   };
   Kind kind = Kind::kEqual;
   std::string field;  // with dots; empty: the element
-  ModelJson operand;  // a list of kIn, kNotIn and kAll
+  ModelJson operand;  // a list of kIn, kNotIn, kAll and kContains
   std::vector<ModelFilter> children;
 
   bool matches(const ModelJson& document) const;
@@ -55,6 +57,7 @@ ModelJson random_model_scalar(Random* random);
 // The value that a document is sorted by, and its order.
 ModelJson model_sort_value(const ModelJson& document, const std::string& field, bool descending,
                            bool ignores_case = false);
+// Times compare as instants.
 int compare_model(const ModelJson& a, const ModelJson& b);
 // Every value that a field has, the elements of arrays in their place; null for a missing one.
 std::vector<ModelJson> model_single_values(const ModelJson& document, const std::string& field);

@@ -156,8 +156,6 @@ def test_values_are_refused_or_ordered_as_in_python(target, chance, options):
     db, ordered = target.open(**options), set()
     db.create_index("v", "k", "v")
     for family, make in [*ORDERED.items()] * SCALE:
-        if family == "datetime" and "encode" in options:
-            continue  # the engine compares times with unlike offsets as text
         db.clear()
         values = {}
         for number in range(40):

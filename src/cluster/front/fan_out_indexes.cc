@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "api/database_internals.h"
 #include "cluster/front/command_families.h"
 #include "cluster/front/fan_out.h"
 #include "cluster/front/index_records.h"
@@ -95,6 +96,14 @@ Status check_definition(const IndexRecord& record, std::size_t other_indexes) {
   return reread.ok() ? Status()
                      : Status::invalid_argument("the index can't be stored: " +
                                                 std::string(reread.message()));
+}
+
+Status check_filter_for_older_nodes(std::string_view where) {
+  const Result<Filter> filter = Filter::parse(where);
+  if (!filter.ok() || with_old_operators(filter->shared_root()) == filter->shared_root()) return {};
+  return Status::unsupported(
+      "a node runs release 0.6.0, where `is null` and `contains` mean something else; finish the "
+      "upgrade first, or write `= null` or `=` in the index's filter");
 }
 
 // One CREATE, REBUILD or DROP.
@@ -200,19 +209,27 @@ class IndexChange {
   IndexRecord record_;
 };
 
+Status build_on_shard(const redis::Handler& handler, Call& call) {
+  DatabaseInternals::indexes(redis::client_of(call).shard->database())
+      .set_shards(view_of(call).context.directory.topology()->has_older_node());
+  return handler(call);
+}
+
 Status create_on_shard(const redis::Handler& handler, Call& call) {
   const ClientRoute& route = route_of(call);
   if (route.running.is_meta) return handler(call);
   ASHLAR_TRY_ASSIGN(
       const auto barrier,
       close_shard_to_branches(view_of(call), {route.running.first_slot, route.running.last_slot}));
-  return handler(call);
+  return build_on_shard(handler, call);
 }
 
 template <Action kAction>
 Status change(const ClusterView& view, Call& call) {
   ASHLAR_TRY_ASSIGN(steps::Clauses clauses, steps::index_clauses(call));
   if (!clauses.index.collation.empty()) ASHLAR_TRY(check_collated_index(upgrade_members(view)));
+  if (view.context.directory.topology()->has_older_node())
+    ASHLAR_TRY(check_filter_for_older_nodes(clauses.index.where));
   ASHLAR_TRY(IndexChange(view, call, kAction, std::move(clauses.index)).run());
   call.reply.ok();
   return {};
@@ -229,6 +246,7 @@ void add_fan_out_indexes(redis::CommandTable* table) {
   table->handlers_of(ClusterRole::kCreateIndex).wrapper = run::create_on_shard;
   table->handlers_of(ClusterRole::kCreateIndex).coordinator =
       with_view(run::change<run::Action::kCreate>);
+  table->handlers_of(ClusterRole::kRebuildIndex).wrapper = run::build_on_shard;
   table->handlers_of(ClusterRole::kRebuildIndex).coordinator =
       with_view(run::change<run::Action::kRebuild>);
   table->handlers_of(ClusterRole::kDropIndex).coordinator =

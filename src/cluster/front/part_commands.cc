@@ -61,6 +61,9 @@ class BatchWriter {
   std::string order;
   bool is_descending = false;
 
+  // For rows that follow no index.
+  void set_order(TimeOrder times) { order = times == TimeOrder::kInstant ? "instants" : ""; }
+
  private:
   const Call& call_;
   const uint64_t most_rows_;
@@ -69,10 +72,17 @@ class BatchWriter {
   uint64_t rows_ = 0;
 };
 
+// The rows of all shards must be in one order, and release 0.6.0 knows only that of text.
+TimeOrder times_of(const Call& call) {
+  const bool is_mixed = view_of(call).context.directory.topology()->has_older_node();
+  return is_mixed ? TimeOrder::kText : TimeOrder::kInstant;
+}
+
 QueryMoment moment_of(const Call& call) {
   QueryMoment moment = redis::query_moment_of(call.store);
   if (QueryTrace* const trace = route_of(call).running.trace)
     moment.reads = trace->wrap(std::move(moment.reads));
+  moment.times = times_of(call);
   return moment;
 }
 
@@ -127,6 +137,8 @@ Status document_rows(const Call& call, steps::Query& query, BatchWriter& batch) 
     batch.plan = run.plan().name;
     batch.order = describe_order(run.plan(), *step);
     batch.is_descending = step->order.reverse && !step->order.orders_ties;
+  } else if (run.plan().order == RowOrder::kSorted) {
+    batch.set_order(run.spec().times);
   }
   QueryCursor cursor(std::move(started));
   for (; cursor.valid(); cursor.next()) {
@@ -146,15 +158,20 @@ Result<std::optional<std::string>> passed_position(const steps::Query& query, ch
 }
 
 Status distinct_rows(const Call& call, steps::Query& query, BatchWriter& batch) {
-  ASHLAR_TRY_ASSIGN(const auto passed, passed_position(query, steps::kDistinctToken));
+  QueryMoment moment = moment_of(call);
+  const steps::ResultTokens tokens(false, query.query.after, moment.times);
+  moment.times = tokens.times;
+  batch.set_order(tokens.times);
+  ASHLAR_TRY_ASSIGN(const auto passed, passed_position(query, tokens.kind));
   const JsonRange values =
-      distinct_values(moment_of(call), query.prefix, query.operand, query.filter,
+      distinct_values(std::move(moment), query.prefix, query.operand, query.filter,
                       {.plan = query.query.plan, .progress = query.query.progress});
   for (const std::string_view json : values) {
     ASHLAR_TRY(call.allowance().spend());
-    ASHLAR_TRY_ASSIGN(const std::string position, steps::position_of(json, std::nullopt));
+    ASHLAR_TRY_ASSIGN(const std::string position,
+                      steps::position_of(json, std::nullopt, tokens.times));
     if (passed && position <= *passed) continue;
-    ASHLAR_TRY(batch.add(position, steps::encode_token(steps::kDistinctToken, position), json, {}));
+    ASHLAR_TRY(batch.add(position, steps::encode_token(tokens.kind, position), json, {}));
     if (batch.is_full()) break;
   }
   return values.status();
@@ -162,11 +179,15 @@ Status distinct_rows(const Call& call, steps::Query& query, BatchWriter& batch) 
 
 // With the states of the aggregates, since their results cannot be combined.
 Status group_rows(const Call& call, steps::Query& query, BatchWriter& batch) {
-  ASHLAR_TRY_ASSIGN(const auto passed, passed_position(query, steps::kGroupToken));
+  QueryMoment moment = moment_of(call);
+  const steps::ResultTokens tokens(true, query.query.after, moment.times);
+  moment.times = tokens.times;
+  batch.set_order(tokens.times);
+  ASHLAR_TRY_ASSIGN(const auto passed, passed_position(query, tokens.kind));
   ASHLAR_TRY_ASSIGN(const GroupingSpec grouping, GroupingSpec::make(query.grouping));
   Grouper grouper(call.store.transaction().engine(), grouping);
   ASHLAR_TRY_ASSIGN(const auto run,
-                    grouping.start(moment_of(call), query.prefix, query.filter,
+                    grouping.start(std::move(moment), query.prefix, query.filter,
                                    {.plan = query.query.plan, .progress = query.query.progress}));
   ASHLAR_TRY(grouper.collect(*run));
   while (!batch.is_full()) {
@@ -176,11 +197,11 @@ Status group_rows(const Call& call, steps::Query& query, BatchWriter& batch) {
     ASHLAR_TRY_ASSIGN(const bool found, grouper.next(&values, &states));
     if (!found) break;
     std::string position;
-    for (const JsonValue& value : values) append_order_key(value, false, &position);
+    for (const JsonValue& value : values) append_order_key(value, false, &position, tokens.times);
     if (passed && position <= *passed) continue;
     std::string encoded;
     for (const AggregateState& state : states) state.encode(&encoded);
-    ASHLAR_TRY(batch.add(position, steps::encode_token(steps::kGroupToken, position),
+    ASHLAR_TRY(batch.add(position, steps::encode_token(tokens.kind, position),
                          to_json(JsonValue::array(std::move(values))), encoded));
   }
   return {};

@@ -87,13 +87,19 @@ bool QueryRows::have_one_order() const {
 // cannot, as while the index is built, all scan. A token has settled the order already.
 Status QueryRows::start() {
   ASHLAR_TRY(restart({}));
-  if (!request_.after.empty() || have_one_order()) return {};
+  if (have_one_order()) return {};
   const auto indexed = std::ranges::find_if(
       rows_.batches, [](const Batch& batch) { return !batch.item(Batch::kPlan).text.empty(); });
-  if (indexed == rows_.batches.end()) return unexpected_reply();
-  Status status = restart(indexed->item(Batch::kPlan).text);
-  const bool is_refused = redis::is_generic(redis::kind_of(status));
-  return is_refused || (status.ok() && !have_one_order()) ? restart("scan") : status;
+  if (indexed != rows_.batches.end()) {
+    if (!request_.after.empty()) return {};
+    const Status status = restart(indexed->item(Batch::kPlan).text);
+    const bool is_refused = redis::is_generic(redis::kind_of(status));
+    ASHLAR_TRY(is_refused || (status.ok() && !have_one_order()) ? restart("scan") : status);
+    if (have_one_order()) return {};
+  }
+  if (request_.after.empty()) return redis::try_again("the nodes are being upgraded");
+  return Status::invalid_argument(
+      "the resume token orders times by instant, which a node of release 0.6.0 cannot: begin anew");
 }
 
 Result<std::vector<QueryRows::Batch>> QueryRows::fetch_next(const std::vector<Batch>& used) const {

@@ -5,7 +5,8 @@
 //   [[position, token, first, second, …], has_more, plan, order, is_descending]
 //
 // Positions sort as the rows do, and a token resumes after its row on any shard. `plan` names the
-// index whose order the rows follow, if any. Batches with equal `order` can be merged.
+// index whose order the rows follow, if any. Batches with equal `order` can be merged; it also
+// tells how they order times.
 #pragma once
 
 #include <cstdint>

@@ -153,9 +153,14 @@ void Steward::attend(Replica& replica, std::size_t extra_bytes) {
   Chores& chores = chores_[replica.group];
   const uint64_t term = replica.leadership.serving_term();
   const uint64_t opening = replica.shard->openings;
-  if (chores.replica != replica.id || chores.led_term != term || chores.opening != opening) {
+  const bool is_mixed = context_.directory.topology()->has_older_node();
+  if (chores.replica != replica.id || chores.led_term != term || chores.opening != opening ||
+      chores.is_mixed != is_mixed) {
     chores = {replica.id, term, opening, std::make_shared<PurgeProgress>()};
-    DatabaseInternals::indexes(replica.shard->database()).follow();
+    chores.is_mixed = is_mixed;
+    IndexCatalogue& indexes = DatabaseInternals::indexes(replica.shard->database());
+    indexes.set_shards(is_mixed);
+    indexes.follow();
     const Status led = term == 0 ? Status() : resume_index_builds(replica);
     if (!led.ok()) chores.led_term = 0;
     note(led, "index builds not resumed", replica.group);

@@ -35,6 +35,7 @@ class Steward {
     uint64_t opening = 0;
     std::shared_ptr<PurgeProgress> purge{};
     std::size_t extra_bytes = SIZE_MAX;
+    bool is_mixed = false;  // Topology::has_older_node()
   };
 
   Host& host() const { return *host_; }

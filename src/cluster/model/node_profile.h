@@ -19,6 +19,9 @@ struct NodeProfile {
   net::Address announced{};   // for clients; its host may be empty and its port 0
   std::size_t replicas = 0;   // 0: the node asks for no particular number
   uint16_t gateway_port = 0;  // as announced; 0: it has no gateway
+  // It runs release 0.6.0, which orders times as text. Not encoded: the handshake names the
+  // release.
+  bool is_older = false;
 };
 
 // kInvalidArgument says what a name may consist of.

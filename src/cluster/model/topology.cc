@@ -48,6 +48,12 @@ bool Topology::is_complete() const {
   return covered == kSlotCount;
 }
 
+bool Topology::has_older_node() const {
+  return std::ranges::any_of(nodes, [](const auto& node) {
+    return node.second.profile.is_older && node.second.entry.state != NodeState::kRemoved;
+  });
+}
+
 bool Topology::has_all_leaders() const {
   return is_complete() && std::ranges::count(shards, NodeId{0}, &ShardView::leader) == 0;
 }

@@ -62,6 +62,8 @@ struct Topology {
   bool is_complete() const;
   // Whether they also have a leader each.
   bool has_all_leaders() const;
+  // Whether a node that is not removed is known to run release 0.6.0.
+  bool has_older_node() const;
   // The shards, and then the meta group.
   std::vector<const ShardView*> groups() const;
 

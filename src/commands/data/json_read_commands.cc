@@ -249,7 +249,7 @@ bool is_same_value(const JsonValue& a, const JsonValue& b) {
   if (a.kind() != b.kind()) return false;
   if (a.kind() == JsonValue::Kind::kBigNumber) return a.as_text() == b.as_text();
   if (a.is_array()) return std::ranges::equal(a.as_array(), b.as_array(), is_same_value);
-  if (!a.is_object()) return compare_json(a, b) == 0;
+  if (!a.is_object()) return compare_json(a, b, TimeOrder::kText) == 0;
   return a.as_object().size() == b.as_object().size() &&
          std::ranges::equal(sorted_members(a.as_object()), sorted_members(b.as_object()),
                             [](const JsonValue::Member* x, const JsonValue::Member* y) {

@@ -181,13 +181,16 @@ Status explain(const Call& call, Query& query) {
 template <typename Start>
 Status reply_results(const Call& call, const Query& query, std::optional<std::size_t> members,
                      const Start& start) {
-  const char kind = members ? kGroupToken : kDistinctToken;
+  const ResultTokens tokens(members.has_value(), query.query.after, TimeOrder::kInstant);
   std::string last;
   bool is_passing = !query.query.after.empty();
   if (is_passing) {
-    ASHLAR_TRY_ASSIGN(last, decode_token(kind, query.query.after));
+    ASHLAR_TRY_ASSIGN(last, decode_token(tokens.kind, query.query.after));
   }
-  const JsonRange results = start({.plan = query.query.plan, .progress = query.query.progress});
+  QueryMoment moment = moment_of(call);
+  moment.times = tokens.times;
+  const JsonRange results =
+      start(std::move(moment), {.plan = query.query.plan, .progress = query.query.progress});
   bool has_begun = false;
   const auto next = [&](Entry* row) -> Result<bool> {
     while (true) {
@@ -196,29 +199,35 @@ Status reply_results(const Call& call, const Query& query, std::optional<std::si
       row->value = *results.begin();
       if (is_passing) {
         ASHLAR_TRY(call.allowance().spend(kStepsPerRow));
-        ASHLAR_TRY_ASSIGN(const std::string position, position_of(row->value, members));
+        ASHLAR_TRY_ASSIGN(const std::string position,
+                          position_of(row->value, members, tokens.times));
         is_passing = position <= last;
       }
       if (!is_passing) return true;
     }
   };
   const auto token = [&]() -> Result<std::string> {
-    ASHLAR_TRY_ASSIGN(const std::string position, position_of(*results.begin(), members));
-    return encode_token(kind, position);
+    ASHLAR_TRY_ASSIGN(const std::string position,
+                      position_of(*results.begin(), members, tokens.times));
+    return encode_token(tokens.kind, position);
   };
   return reply_page(call, query, {next, token});
 }
 
 Status group_page(const Call& call, Query& query) {
-  return reply_results(call, query, query.grouping.by.size(), [&](const QueryOptions& options) {
-    return group_documents(moment_of(call), query.prefix, query.grouping, query.filter, options);
-  });
+  return reply_results(call, query, query.grouping.by.size(),
+                       [&](QueryMoment moment, const QueryOptions& options) {
+                         return group_documents(std::move(moment), query.prefix, query.grouping,
+                                                query.filter, options);
+                       });
 }
 
 Status distinct_page(const Call& call, Query& query) {
-  return reply_results(call, query, std::nullopt, [&](const QueryOptions& options) {
-    return distinct_values(moment_of(call), query.prefix, query.operand, query.filter, options);
-  });
+  return reply_results(call, query, std::nullopt,
+                       [&](QueryMoment moment, const QueryOptions& options) {
+                         return distinct_values(std::move(moment), query.prefix, query.operand,
+                                                query.filter, options);
+                       });
 }
 
 // --- Changes ---
@@ -386,12 +395,13 @@ Status run_query(const Call& call, Query& query, const std::function<Status()>& 
   return refusal.ok() ? status : refusal;
 }
 
-Result<std::string> position_of(std::string_view json, std::optional<std::size_t> members) {
+Result<std::string> position_of(std::string_view json, std::optional<std::size_t> members,
+                                TimeOrder times) {
   ASHLAR_TRY_ASSIGN(const JsonValue result, parse_json(json));
   std::string position;
-  if (!members) append_order_key(result, false, &position);
+  if (!members) append_order_key(result, false, &position, times);
   for (std::size_t at = 0; at < members.value_or(0); ++at) {
-    append_order_key(result.as_object()[at].value, false, &position);
+    append_order_key(result.as_object()[at].value, false, &position, times);
   }
   return position;
 }

@@ -10,6 +10,7 @@
 #include "commands/core/call.h"
 #include "commands/data/query_clauses.h"
 #include "document/json_update.h"
+#include "document/time_order.h"
 
 namespace ashlar::redis::query_commands {
 
@@ -30,9 +31,18 @@ std::string range_token(const RangeQuery& range, std::string_view key);
 
 // --- Documents ---
 
-// The kinds for encode_token().
-inline constexpr char kGroupToken = 'g';
-inline constexpr char kDistinctToken = 'd';
+// The tokens of ASH.GROUP and ASH.DISTINCT, whose first letter tells how they order times.
+struct ResultTokens {
+  // Follows the order of the token `after`, or `first_times` if that is empty.
+  ResultTokens(bool are_groups, std::string_view after, TimeOrder first_times) {
+    const bool is_text = after.empty() ? first_times == TimeOrder::kText : after.front() >= 'a';
+    times = is_text ? TimeOrder::kText : TimeOrder::kInstant;
+    kind = are_groups ? (is_text ? 'g' : 'G') : (is_text ? 'd' : 'D');
+  }
+
+  TimeOrder times;
+  char kind;  // for encode_token()
+};
 
 enum class QueryKind : unsigned char {
   kFind,
@@ -58,7 +68,8 @@ Result<Query> parse_query(Arguments arguments);
 // Calls `run` while the query's progress spends from the call's allowance.
 Status run_query(const Call& call, Query& query, const std::function<Status()>& run);
 // Bytes that sort as the results do: by a value, or by the first `members` members of a group.
-Result<std::string> position_of(std::string_view json, std::optional<std::size_t> members);
+Result<std::string> position_of(std::string_view json, std::optional<std::size_t> members,
+                                TimeOrder times);
 // Also checks the options of an upsert.
 Result<JsonUpdate> parse_query_update(const Call& call, const Query& query);
 // Returns the new document; empty if the key is gone.
