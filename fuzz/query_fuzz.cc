@@ -2,7 +2,7 @@
 // which: 'r' a resume token, 'R' the bytes of one behind a checksum that is right, 's' a sorted
 // run, 'S' records to be written as one, 'a' what is known of an aggregate, and behind it a
 // document, 'u' an update, and behind a zero byte a document for it, 'w' a filter or field
-// list for the checks that warn.
+// list for the check of a call.
 #include <string>
 #include <vector>
 
@@ -12,10 +12,9 @@
 #include "fuzz.h"
 #include "fuzz_disk.h"
 #include "query/aggregate.h"
-#include "query/argument_warnings.h"
+#include "query/call_check.h"
 #include "query/resume_token.h"
 #include "query/sort_run.h"
-#include "query/suspicions.h"
 #include "query/update_text.h"
 #include "support/hexadecimal.h"
 
@@ -35,16 +34,25 @@ void check_token(std::string_view text) {
 }
 
 // Any text can be checked, and the checks quote only a short part of it.
-void check_warnings(std::string_view text) {
+void check_refusals(std::string_view text) {
   const QueryOptions options{.sort = {std::string(text)}, .without = {std::string(text)}};
-  const rpc::Call call{
-      .method = rpc::Method::kUpdateWhere, .key = text, .operand = text, .query = &options};
-  for (const Warning& warning : check_arguments(call, Dialect::kSigned))
-    ASHLAR_CHECK(warning.problem.size() < 1000);
-  for (const Suspicion& each : suspicions_of("k:", text))
-    ASHLAR_CHECK(each.judge({}) != Suspicion::Verdict::kMistake);
-  ASHLAR_CHECK(excluding_key_fields("k:", text).ok() || text.find("key") != text.npos ||
-               text.find('\\') != text.npos);
+  const QueryOptions none;
+  const rpc::Call calls[] = {{.method = rpc::Method::kFind, .key = text, .query = &none},
+                             {.method = rpc::Method::kFind, .key = "k:", .query = &options},
+                             {.method = rpc::Method::kUpdateWhere,
+                              .key = "k:",
+                              .value = text,
+                              .operand = text,
+                              .query = &none}};
+  for (const rpc::Call& call : calls) {
+    for (uint64_t answers = 0; answers < 16; ++answers) {
+      uint64_t left = answers;
+      const auto probe = [&](std::string_view, std::string_view, uint64_t) -> Result<uint64_t> {
+        return std::exchange(left, left / 2) % 2;
+      };
+      ASHLAR_CHECK(check_call(call, probe).message().size() < 20'000);
+    }
+  }
   ASHLAR_CHECK(shape_of_query("a", text, {}) != shape_of_query("b", text, {}));
 }
 
@@ -199,7 +207,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       check_update(bytes);
       break;
     case 'w':
-      check_warnings(bytes);
+      check_refusals(bytes);
       break;
     default:
       break;

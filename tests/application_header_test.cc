@@ -54,23 +54,17 @@ std::string error_of(const auto& call) {
 class Documents : public testing::Test {
  protected:
   Documents() { db.del_range("", ""); }
-  ~Documents() override { EXPECT_THAT(scope.warnings(), testing::IsEmpty()); }
 
   void add_users(int count) {
     DbBatch batch;
     for (int age = 0; age < count; ++age) batch.set(make_key("user", age), User{"U", age});
     db.write(batch);
   }
-  std::string take_warning() {
-    const auto warnings = std::exchange(scope.warnings(), {});
-    return warnings.size() == 1 ? warnings[0].text() : std::to_string(warnings.size());
-  }
 
   TemporaryFolder folder;
   const char* const given = std::getenv("ASHLAR_TARGET");
   const std::string target = given != nullptr ? given : folder / "db";
   Db db = connect(target);
-  WarningScope scope{Dialect::kCpp};
 };
 
 TEST_F(Documents, TheFirstProgramWorks) {
@@ -176,10 +170,46 @@ TEST_F(Documents, AnExceptionRollsBackAndAConflictRetries) {
   EXPECT_EQ(db.get("n"), 40);
 }
 
+TEST_F(Documents, CallsOnTheDatabaseJoinATransaction) {
+  const auto pay = [&](Tx& tx) {
+    db.set("debit", 1);
+    db.transact([&](Tx& nested) { nested.set("credit", tx.get<int>("debit").value_or(0)); });
+    EXPECT_EQ(db.get("credit"), 1);
+    db.outside([&] { db.set("attempt", 1); });
+    throw Error(Status::aborted("no"));
+  };
+  EXPECT_ERROR(db.transact(pay), "no");
+  EXPECT_EQ(db.keys().to_vector(), std::vector<std::string>{"attempt"});
+  db.transact([&](Tx&) {
+    EXPECT_ERROR(db.transact(pay), "no");
+    db.set("kept", 1, {.durability = Durability::kDisk});
+  });
+  EXPECT_EQ(db.keys().to_vector(), (std::vector<std::string>{"attempt", "kept"}));
+}
+
+TEST_F(Documents, MistakesOfTheByteInterfaceChangeNothing) {
+  db.set("n", 5);
+  db.set("doc", {{"n", 1}});
+  Database& bytes = db.database();
+  const auto timestamp = std::chrono::floor<std::chrono::milliseconds>(
+      std::chrono::system_clock::now().time_since_epoch() + 1h);
+  EXPECT_ERROR(or_throw(bytes.set("n", "6", {.ttl = timestamp})), "timestamp");
+  EXPECT_ERROR(db.transact([&](Tx& tx) { tx.set("n", 6, {.ttl = timestamp}); }), "timestamp");
+  EXPECT_ERROR(or_throw(bytes.persist("n", {.ttl = 1h})), "no ttl");
+  EXPECT_ERROR(or_throw(bytes.update("n", Update().merge(R"({"a": 1})"))), "not an object");
+  EXPECT_ERROR(or_throw(bytes.update("doc", Update().merge("null"))), "must be an object");
+  EXPECT_ERROR(or_throw(bytes.update("doc", Update().merge(R"({"$inc": {"n": 1}})"))), "$inc");
+  EXPECT_ERROR(or_throw(bytes.delete_where("", " ")), "is missing");
+  EXPECT_ERROR(or_throw(bytes.update_where("doc", "", R"({"n": 2})")), "is missing");
+  EXPECT_ERROR(or_throw(delete_where_in_batches(bytes, "", "")), "is missing");
+  EXPECT_ERROR(db.delete_where("", {}, {.upsert = true}), "only an update");
+  EXPECT_ERROR(db.update_one("doc", {}, {{"n", 2}}, {.without = {"n"}}), "'without'");
+  EXPECT_EQ(db.get("n"), 5);
+  EXPECT_EQ(db.get_path<int>("doc", "n"), 1);
+}
+
 TEST_F(Documents, AnOptionThatHasNoEffectIsNamed) {
   Tx tx = db.begin();
-  tx.set("a", 1, {.durability = Durability::kDisk});
-  EXPECT_THAT(take_warning(), HasSubstr("durability"));
   const Snapshot snapshot = db.database().snapshot();
   EXPECT_ERROR(tx.keys("", {.snapshot = &snapshot}), "no snapshot");
   EXPECT_ERROR(db.del("a", {.ttl = 1h}), "no ttl");

@@ -87,7 +87,7 @@ TEST(BatchJobTest, ADamagedRecordIsRefusedAndCanBeRemoved) {
   SimEnv env(1);
   const auto database = open_on(env);
   fill(*database, 1);
-  const auto run = [&] { return update_where_in_batches(*database, "d", "", kAddOne, {"j"}); };
+  const auto run = [&] { return update_where_in_batches(*database, "d", "{}", kAddOne, {"j"}); };
   ASSERT_OK(run());
   const std::string record = database->get("ashlar:job:j").value();
   for (std::size_t at = 0; at < record.size(); ++at) {
@@ -177,7 +177,8 @@ TEST(BatchJobTest, IsNoPartOfATransaction) {
   SimEnv env(1);
   const auto database = open_on(env);
   ASSERT_OK(database->begin_transaction());
-  EXPECT_TRUE(delete_where_in_batches(*database, "", "").status().is(StatusCode::kInvalidArgument));
+  EXPECT_TRUE(
+      delete_where_in_batches(*database, "", "{}").status().is(StatusCode::kInvalidArgument));
   ASSERT_OK(database->rollback());
 }
 

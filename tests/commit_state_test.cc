@@ -36,7 +36,7 @@ TEST_F(UniqueAtCommit, ABatchExchangesTwoValues) {
 
 TEST_F(UniqueAtCommit, UpdateWhereAddsOneToAll) {
   for (uint64_t n = 3; n < 200; ++n) ASSERT_OK(db_->set("c" + std::to_string(n), with(n)));
-  EXPECT_EQ(db_->update_where("", "", R"({"$inc": {"n": 1}})").value(), 199u);
+  EXPECT_EQ(db_->update_where("", "{}", R"({"$inc": {"n": 1}})").value(), 199u);
   EXPECT_EQ(keys_in(db_->find("", "n = 2")), Texts{"a"});
   EXPECT_CODE(db_->update_where("", "n > 100", R"({"n": 0})"), kDuplicate);
   EXPECT_EQ(db_->count_where("", "n = 0").value(), 0u);
@@ -68,7 +68,7 @@ TEST_F(UniqueAtCommit, AnEntryKeepsItsExpiryThroughACollision) {
 TEST_F(UniqueAtCommit, ImmediateChecksLookAtTheEndOfEachCall) {
   Transaction tx = db_->begin({.immediate_uniqueness = true});
   EXPECT_CODE(tx.set("a", with(2)), kDuplicate);
-  EXPECT_OK(tx.update_where("", "", R"({"$inc": {"n": 1}})"));
+  EXPECT_OK(tx.update_where("", "{}", R"({"$inc": {"n": 1}})"));
   ASSERT_OK(tx.commit());
   EXPECT_EQ(keys_in(db_->find("", "n = 3")), Texts{"b"});
   expect_verified();

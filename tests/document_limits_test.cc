@@ -47,9 +47,9 @@ TEST_F(KeptText, EveryUpdateLeavesTheRestAsItWas) {
   EXPECT_EQ(db_->get("k").value(), document("1e2", ""));
   ASSERT_OK(db_->update("k", Update().unset("o.n").increment("o.n", "0.10").append("l", "1.0e0")));
   EXPECT_EQ(db_->get("k").value(), document("0.10", ",1.0e0"));
-  ASSERT_OK(db_->update_where("", "", R"({"$set": {"o.n": 7.00}, "$push": {"l": "\u0041"}})"));
+  ASSERT_OK(db_->update_where("", "{}", R"({"$set": {"o.n": 7.00}, "$push": {"l": "\u0041"}})"));
   EXPECT_EQ(db_->get("k").value(), document("7.00", R"(,1.0e0,"\u0041")"));
-  ASSERT_OK(db_->update_where("", "", R"({"o": {"n": -0}})"));
+  ASSERT_OK(db_->update_where("", "{}", R"({"o": {"n": -0}})"));
   kill_and_reopen();
   EXPECT_EQ(db_->get("k").value(), document("-0", R"(,1.0e0,"\u0041")"));
 }

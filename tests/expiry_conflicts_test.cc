@@ -156,8 +156,8 @@ TEST_F(ExpiryConflicts, TransactCommitsAmongKeysThatExpireDuringEachAttempt) {
   const std::map<std::string, std::function<Status(Transaction&)>> bodies = {
       {"list", [](auto& tx) { return tx.set("n", tx.keys("due:", false, 10).to_vector().at(9)); }},
       {"read", [](auto& tx) { return tx.set("n", tx.get(tx.find_one("due:", "")->key).value()); }},
-      {"update", [](auto& tx) { return tx.update_one("due:", "", R"({"n":1})").status(); }},
-      {"delete", [](auto& tx) { return tx.delete_where("due:", "", {.limit = 10}).status(); }}};
+      {"update", [](auto& tx) { return tx.update_one("due:", "{}", R"({"n":1})").status(); }},
+      {"delete", [](auto& tx) { return tx.delete_where("due:", "{}", {.limit = 10}).status(); }}};
   for (const auto& [name, body] : bodies) {
     SCOPED_TRACE(name);
     int attempts = 0;

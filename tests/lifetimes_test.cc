@@ -116,7 +116,6 @@ TEST_P(Lifetimes, WhatHasEndedDoesNotKeepItOpen) {
         committed.delete_where("cat:", R"(age > "7")").status(), committed.savepoint("s"),
         committed.get_collection("k").status(), rolled_back.commit()})
     EXPECT_EQ(status.code(), StatusCode::kInvalidArgument);
-  std::erase_if(warnings, [](const std::string& each) { return each.starts_with("keys and"); });
   EXPECT_EQ(warnings, std::vector<std::string>());
 }
 

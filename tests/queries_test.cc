@@ -739,13 +739,13 @@ TEST_F(QueriesTest, UpdatesWhatAFilterFindsAndKeepsTheTimeToLive) {
   EXPECT_EQ(database_->get("c").value(), R"({"n":19,"t":["x"]})");
   EXPECT_CODE(database_->update_where("", "n exists", R"({"$inc":{"t":1}})"), kInvalidArgument);
   EXPECT_EQ(database_->get("c").value(), R"({"n":19,"t":["x"]})");
-  EXPECT_CODE(database_->update_where("", "", "5"), kInvalidArgument);
+  EXPECT_CODE(database_->update_where("", "{}", "5"), kInvalidArgument);
 }
 
 TEST_F(QueriesTest, AnUpdateHasOperatorsOrFieldsNotBoth) {
   set("a", R"({"a":1})");
   const auto error_of = [&](std::string_view update) {
-    const auto updated = database_->update_where("", "", update);
+    const auto updated = database_->update_where("", "{}", update);
     EXPECT_CODE(updated, kInvalidArgument);
     return std::string(updated.status().message());
   };
@@ -762,8 +762,9 @@ TEST_F(QueriesTest, DeletesWhatAFilterFinds) {
   add_people(100);
   EXPECT_EQ(database_->delete_where("user:", "age >= 10").value(), 90u);
   EXPECT_EQ(database_->count("user:").value(), 10u);
-  EXPECT_EQ(database_->delete_where("user:", "", {.sort = {descending("age")}, .limit = 1}).value(),
-            1u);
+  EXPECT_EQ(
+      database_->delete_where("user:", "{}", {.sort = {descending("age")}, .limit = 1}).value(),
+      1u);
   EXPECT_FALSE(database_->exists("user:1009").value());
 }
 

@@ -191,8 +191,8 @@ TEST_F(QueryLimits, AChangeIsRefusedAtTheDocumentWithWhichItIsTooLarge) {
     return uint64_t{std::stoull(std::string(refused.message().substr(at + before.size())))};
   };
   const auto change = [&](std::string_view update, uint64_t limit) {
-    return update.empty() ? database_->delete_where("doc:", "", {.limit = limit})
-                          : database_->update_where("doc:", "", update, {.limit = limit});
+    return update.empty() ? database_->delete_where("doc:", "{}", {.limit = limit})
+                          : database_->update_where("doc:", "{}", update, {.limit = limit});
   };
   for (const std::string_view update : {R"({"tags": ["other"]})", ""}) {
     SCOPED_TRACE(update);
@@ -230,7 +230,7 @@ TEST_F(QueryLimits, NoMoreKeysAreLookedForThanACommitTakes) {
   for (int number = 0; number < kDocuments; ++number) {
     ASSERT_OK(database_->set(key_of(number) + padding, "1", {.durability = Durability::kProcess}));
   }
-  const auto deleted = database_->delete_where("doc:", "");
+  const auto deleted = database_->delete_where("doc:", "{}");
   EXPECT_CODE(deleted, kTooLarge);
   EXPECT_NE(deleted.status().message().find("the keys alone of "), std::string::npos);
   EXPECT_EQ(database_->count("doc:").value(), static_cast<uint64_t>(kDocuments));

@@ -50,7 +50,7 @@ class QuerySemanticsTest : public testing::Test {
 
   std::string updated(std::string_view document, std::string_view update) {
     set("u", document);
-    EXPECT_OK(database_->update_where("u", "", update));
+    EXPECT_OK(database_->update_where("u", "{}", update));
     return database_->get("u").value();
   }
 
@@ -249,7 +249,7 @@ TEST_F(QuerySemanticsTest, AnUpsertInsertsTheEqualitiesOfItsFilter) {
   for (const char* const wrong : {"x = 2 and x = 3", "x = {} and x.y = 3", "_id = [1]"}) {
     EXPECT_CODE(database_->update_where("u:", wrong, update, options), kInvalidArgument);
   }
-  EXPECT_CODE(database_->update_where("u:", "", update, {.skip = 5, .upsert = true}),
+  EXPECT_CODE(database_->update_where("u:", "{}", update, {.skip = 5, .upsert = true}),
               kInvalidArgument);
   options.upsert_key = "other";
   EXPECT_CODE(database_->update_where("u:", "false", update, options), kInvalidArgument);
@@ -406,7 +406,7 @@ TEST_F(QuerySemanticsTest, UnsupportedUpdatesAreRefusedAndChangeNothing) {
       {R"({"$sequence":[{"$set":{"a":1}},{"$pop":{"t":2}}]})", "-1 for the first"},
       {R"({"$sequence":[],"$set":{"a":1}})", "stands alone"}};
   for (const auto& [update, message] : cases) {
-    const Status status = database_->update_where("", "", update).status();
+    const Status status = database_->update_where("", "{}", update).status();
     EXPECT_CODE(status, kInvalidArgument);
     EXPECT_NE(status.message().find(message), std::string::npos) << update << status.to_string();
     EXPECT_EQ(database_->get("d").value(), document);

@@ -227,7 +227,7 @@ TEST_P(SameResults, ABoundTransactionCoversItsThreadAndItsRangesSeeWritesAhead) 
   }
   EXPECT_EQ(seen, "01236x7");
   ASSERT_OK(db->savepoint("kept"));
-  EXPECT_EQ(*db->delete_where("n:", ""), 7U);
+  EXPECT_EQ(*db->delete_where("n:", "{}"), 7U);
   EXPECT_EQ(std::async(std::launch::async, [&] { return *db->count(); }).get(), 9U);
   EXPECT_CODE(db->rollback_to("other"), kNotFound);
   ASSERT_OK(db->rollback_to("kept"));

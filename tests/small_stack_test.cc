@@ -49,7 +49,7 @@ void use_documents(int depth) {
   ASSERT_OK(db->create_index("a", {.fields = {"a"}}));  // on a thread of the library
   ASSERT_OK(db->set("3", objects));
   EXPECT_EQ(db->find("", "", {.sort = {"a"}, .fields = {"a"}}).to_vector().size(), 3U);
-  EXPECT_EQ(db->update_where("", "", objects).value(), 3U);
+  EXPECT_EQ(db->update_where("", "{}", objects).value(), 3U);
   EXPECT_EQ(db->count_by("", "a").value().size(), 1U);
   EXPECT_TRUE(db->verify().value().problems.empty());
 }

@@ -3,7 +3,7 @@ target_sources(ashlar_test_support PRIVATE support/history_checker.cc)
 
 ashlar_test(history_checker IN feature_tests)
 ashlar_test(isolation IN feature_tests)
-ashlar_test(transaction_warnings IN threaded_tests)
+ashlar_test(joining IN threaded_tests)
 ashlar_test(transactions IN threaded_tests)
 ashlar_test(serializability IN threaded_tests)
 ashlar_long_test(serializability ASHLAR_MS=20000 ASHLAR_TRANSACTIONS=200000)

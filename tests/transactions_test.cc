@@ -219,7 +219,7 @@ TEST_F(Transactions, TransactRunsAgainAfterAConflict) {
   int runs = 0;
   const auto result = database_->transact([&](Transaction& tx) -> Result<int64_t> {
     const auto n = tx.increment("n");
-    if (++runs <= 3) EXPECT_OK(database_->increment("n", 10));
+    if (++runs <= 3) EXPECT_OK(database_->outside([&] { return database_->increment("n", 10); }));
     return n;
   });
   EXPECT_EQ(runs, 4);
@@ -227,20 +227,12 @@ TEST_F(Transactions, TransactRunsAgainAfterAConflict) {
   EXPECT_EQ(get("n"), "32");
 }
 
-TEST_F(Transactions, TransactIsRefusedWithinABoundTransaction) {
-  ASSERT_OK(database_->begin_transaction());
-  EXPECT_CODE(database_->transact([](Transaction& tx) { return tx.set("a", "1"); }),
-              kInvalidArgument);
-  ASSERT_OK(database_->rollback());
-  EXPECT_EQ(get("a"), "-");
-}
-
 TEST_F(Transactions, TransactGivesUpAfterAHundredConflicts) {
   int runs = 0;
   const Status status = database_->transact([&](Transaction& tx) {
     ++runs;
     const Status read = tx.increment("n").status();
-    EXPECT_OK(database_->increment("n"));
+    EXPECT_OK(database_->outside([&] { return database_->increment("n"); }));
     return read;
   });
   EXPECT_CODE(status, kConflict);
@@ -252,7 +244,7 @@ TEST_F(Transactions, TransactLeavesTheEndToABodyThatSeesToItItself) {
   int runs = 0;
   EXPECT_OK(database_->transact([&](Transaction& tx) -> Status {
     const Status added = tx.increment("n").status();
-    if (++runs == 1) EXPECT_OK(database_->increment("n", 10));
+    if (++runs == 1) EXPECT_OK(database_->outside([&] { return database_->increment("n", 10); }));
     return added.ok() ? tx.commit() : added;
   }));
   EXPECT_EQ(runs, 2) << "its conflict, too, is a reason to run it again";

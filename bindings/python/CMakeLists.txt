@@ -77,7 +77,7 @@ foreach(mode guest server gateway)
     ${folder}/test_writing_loops.py ${folder}/test_turns.py ${folder}/test_pages.py
     ${folder}/test_query_conflicts.py)
   if(NOT mode STREQUAL "gateway")  # where each test starts a cluster
-    list(APPEND sample ${folder}/test_queries.py ${folder}/test_warnings.py
+    list(APPEND sample ${folder}/test_queries.py ${folder}/test_refusals.py
       ${folder}/test_joining.py)
   endif()
   ashlar_pytest(python-${mode} ${sample})

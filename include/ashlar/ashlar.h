@@ -96,7 +96,8 @@ class Db : public document_internal::Calls<document_internal::OnDatabase> {
   // --- Transactions ---
 
   // Runs body(Tx&), commits, and returns what the body has returned. An exception rolls back. After
-  // a conflict the body runs again, up to 100 times, so it must have no other effects.
+  // a conflict the body runs again, up to 100 times, so it must have no other effects. Its calls on
+  // this Db join the transaction, and a nested transact() is a savepoint.
   template <typename Body>
   auto transact(Body&& body, const TransactionOptions& options = {}) {
     using Value = std::remove_cvref_t<std::invoke_result_t<Body&, Tx&>>;
@@ -115,7 +116,12 @@ class Db : public document_internal::Calls<document_internal::OnDatabase> {
       return *std::move(value);
     }
   }
-  // A transaction that the caller commits and retries.
+  // Returns body(), whose calls on this Db join no transaction.
+  template <typename Body>
+  auto outside(Body&& body) const {
+    return database().outside(body);
+  }
+  // A transaction that the caller commits and retries. Calls on this Db do not join it.
   Tx begin(const TransactionOptions& options = {}) {
     return {place_.database, database().begin(options)};
   }

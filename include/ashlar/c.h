@@ -450,8 +450,12 @@ ashlar_status ashlar_txn_rollback_to(ashlar_txn* txn, const char* name);
 // Runs `body` in a transaction, and commits if it returns ASHLAR_OK. After a conflict it runs the
 // body again, up to 100 times. Any other error code rolls back and is returned; a number that is
 // no error code becomes ASHLAR_ABORTED. The library owns `txn`, which is valid during the body.
+// The calls that the body's thread makes on `db` join the transaction, and a nested
+// ashlar_transact() is a savepoint.
 ashlar_status ashlar_transact(ashlar_db* db, const ashlar_txn_options* options,
                               ashlar_status (*body)(void* context, ashlar_txn* txn), void* context);
+// Runs `body`, and returns its outcome in the same way. Its calls on `db` join no transaction.
+ashlar_status ashlar_outside(ashlar_db* db, ashlar_status (*body)(void* context), void* context);
 
 // The calls above, in a transaction. Reads see the transaction's own writes.
 ashlar_status ashlar_txn_set(ashlar_txn* txn, const void* key, size_t key_size, const void* value,

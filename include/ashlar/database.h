@@ -58,7 +58,6 @@
 #include "ashlar/transaction.h"
 #include "ashlar/update.h"
 #include "ashlar/value.h"
-#include "ashlar/warnings.h"
 
 namespace ashlar {
 class Engine;  // internal, so not exported
@@ -222,7 +221,7 @@ class Database {
 
   // --- Transactions ------------------------------------------------------------------------------
 
-  // Begins a transaction; see ashlar/transaction.h.
+  // Begins a transaction, which calls on the database do not join; see ashlar/transaction.h.
   Transaction begin(const TransactionOptions& options = {});
 
   // Runs `body(Transaction&)`, which returns a Status or a Result, and commits if that is ok. After
@@ -231,7 +230,9 @@ class Database {
   // that ends the transaction itself, by commit() or rollback(), leaves nothing to commit: what it
   // returns is the result. It must have no other effect than on the transaction and what it
   // returns.
-  //   kInvalidArgument  within begin_transaction() and commit(): this would be another transaction.
+  // The calls that the body's thread makes on this database join the transaction, unless they name
+  // a snapshot. Inside another transaction it is a savepoint with that one's isolation, and only
+  // the outermost commits or retries.
   template <typename Body, typename Outcome = std::invoke_result_t<Body&, Transaction&>,
             bool kHasStatus = argument_internal::HasStatus<Outcome>>
   std::conditional_t<kHasStatus, Outcome, Status> transact(Body&& body,
@@ -252,6 +253,18 @@ class Database {
     }
   }
 
+  // Returns body(). Its calls on this database join no transaction, so a rollback keeps them.
+  template <typename Body>
+  auto outside(Body&& body) const {
+    if constexpr (std::is_void_v<std::invoke_result_t<Body&>>) {
+      run_outside([&] { body(); });
+    } else {
+      std::optional<std::remove_cvref_t<std::invoke_result_t<Body&>>> result;
+      run_outside([&] { result.emplace(body()); });
+      return *std::move(result);
+    }
+  }
+
   // The steps of transact(), for a body that cannot be a blocking function. After `conflicts`
   // failed attempts in a row, wait for pause_after(), and begin the next with begin_after(). From
   // the fifth conflict on, other writes may wait until that transaction ends, for up to 512 ms. On
@@ -269,11 +282,9 @@ class Database {
   // The simple form, bound to the calling thread: from begin_transaction() to commit() or
   // rollback() every call of this thread on this database that names no snapshot is part of the
   // transaction, but for begin(). One that its thread leaves open is rolled back when another
-  // thread begins one. WriteOptions::durability has no effect on these calls: the transaction is
-  // one commit, and TransactionOptions::durability is for all of it.
-  // A warning goes to Options::logger, or to standard error without one, if a write joins a
-  // transaction that is 10 s old and has no age limit, and if the thread's end or closing the
-  // database discards writes.
+  // thread begins one. The commit has the strongest durability that it or a write asks for.
+  // If the thread's end or closing the database discards writes, a line goes to Options::logger, or
+  // to standard error without one.
   //   kInvalidArgument  this thread has a transaction open already; or, for the others, has none.
   Status begin_transaction(const TransactionOptions& options = {});
   Status commit();
@@ -291,7 +302,7 @@ class Database {
   // `options.ttl` is that of a key which an upsert creates.
   //   kNotFound         no such key, unless the update is an upsert.
   //   kInvalidArgument  the value is no JSON, or a change is wrong or does not fit the document, or
-  //                     a negative ttl.
+  //                     a negative ttl, or a ttl without an upsert.
   Status update(Text key, const Update& update, const WriteOptions& options = {});
 
   // --- Indexes over JSON documents; see ashlar/index.h ------------------------------------------
@@ -336,6 +347,7 @@ class Database {
   // Changes the documents found, all of them in one transaction, and returns their number. `update`
   // is a merge patch, {"city": "Rome", "old": null}, or has MongoDB's operators, such as $set,
   // $inc and $pull (docs/reference/QUERIES.md). Times to live stay. See also QueryOptions::upsert.
+  // The filter must not be blank: {} matches all.
   //   kTooLarge  more than fits into one commit; nothing was changed.
   //   kConflict  others changed matching documents during each attempt: a hundred, or about five
   //              seconds of long ones.
@@ -423,18 +435,18 @@ class Database {
   struct ASHLAR_HIDDEN Parts;
 
   explicit Database(std::unique_ptr<Parts> parts);
-  // For Parts::view, which owns nothing.
-  explicit Database(Parts& parts);
   // Gives up the leases. If others still hold some, it syncs and returns the outcome.
   std::optional<Status> leave_to_leases();
   // The calling thread's transaction; null if it has none.
   Transaction* bound_transaction() const;
-  // As bound_transaction(), and records the write for the warnings about lost writes.
-  Transaction* bound_for_write();
+  // The same for a write, whose durability the transaction takes on.
+  Transaction* bound_for_write(const WriteOptions& options);
   // The one that reads at `snapshot` go to: a snapshot that was asked for comes before it.
   Transaction* reading_transaction(const Snapshot* snapshot) const;
   Result<Transaction*> require_bound() const;
   Status require_unbound() const;
+  Status require_no_scope() const;
+  void run_outside(const std::function<void()>& body) const;
   Status run_attempts(const TransactionOptions& options,
                       const std::function<Status(Transaction&)>& body);
 

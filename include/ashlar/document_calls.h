@@ -75,11 +75,7 @@ struct OnTransaction {
     return call(transaction, options);
   }
   auto write(const WriteOptions& options, const auto& call) const {
-    if (options.durability) {
-      json_internal::warn(transaction, {Warning::Kind::kArgument,
-                                        "the durability of a write in a transaction has no effect",
-                                        "give it in the transaction's options"});
-    }
+    transaction.require_durability(options.durability);
     return call(transaction, options.ttl);
   }
 

@@ -28,8 +28,6 @@ struct Keyed {
 
 namespace json_internal {
 
-void warn(const Transaction& transaction, const Warning& warning);
-
 // Returns the path, such as ".items[0].price", of the first scalar in `document` for which
 // is_wanted(scalar, counterpart) holds. The counterpart is at the same path in `other`, and is an
 // array if the scalar has another place in that array, or none.

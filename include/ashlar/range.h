@@ -33,7 +33,7 @@ struct Sharing {
   Sharing(const Sharing&) noexcept {}
   Sharing& operator=(const Sharing&) noexcept { return *this; }
 
-  // Keeps the database open, and takes warnings. Null until the range reaches the program.
+  // Keeps the database open, and logs an unread error. Null until the range reaches the program.
   std::shared_ptr<void> database;
   std::shared_ptr<Outcome> outcome;  // null until the range is moved
   std::atomic<unsigned> copies{0};

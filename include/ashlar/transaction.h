@@ -80,6 +80,7 @@ struct TransactionOptions {
 // Functions that Database has, too, mean the same here and have the same errors, besides:
 //   kInvalidArgument  the transaction has ended, or is read-only and this is a write.
 //   kAborted          it is older than its age limit.
+//   kTooLarge         this is a write, and the earlier ones no longer fit into one commit.
 // kDuplicate comes from commit(), unless TransactionOptions::immediate_uniqueness is set.
 // Reads judge expiry by the clock as it was when the transaction began, and ttl() is the time that
 // was left then. It conflicts if an entry that it has read expires before commit(). If it has read
@@ -166,6 +167,9 @@ class Transaction {
   // queued writes. kConflict if one of them has failed, in which case the body must run again.
   Status confirm_writes();
 
+  // With kDisk, the commit waits for the disk whatever its options say. Other values do nothing.
+  void require_durability(std::optional<Durability> durability);
+
   // Ends the transaction.
   //   kConflict   another commit changed what this one read (or, under kSnapshot, wrote), at the
   //               key that the message names. Nothing was written: run the transaction again.
@@ -179,9 +183,12 @@ class Transaction {
   friend struct DatabaseInternals;
   friend struct rpc::TransactionAccess;
 
+  Status admit_write() const;
+
   // One of these is set, until the transaction is moved from.
   std::shared_ptr<TransactionState> state_;
   std::shared_ptr<rpc::TransactionDelegate> delegate_;  // in a database from connect()
+  uint32_t depth_ = 0;  // of a nested one, which stands for a savepoint
 };
 
 }  // namespace ashlar

@@ -65,7 +65,7 @@ class Update {
   Update& increment(Text path, Text amount = "1") { return add(Kind::kIncrement, path, amount); }
   // Adds an element behind the last one of an array, which is made if it is missing.
   Update& append(Text path, Text json) { return add(Kind::kAppend, path, json); }
-  // JSON Merge Patch (RFC 7386) of the whole document.
+  // JSON Merge Patch (RFC 7386) of an object into an object. Operators and paths are refused.
   Update& merge(Text patch) { return add(Kind::kMerge, {}, patch); }
 
   // The following calls are MongoDB's operators and take the same operands (QUERIES.md).

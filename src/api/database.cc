@@ -9,7 +9,6 @@
 #include "api/plain_batch.h"
 #include "api/read_modify_write.h"
 #include "api/thread_transactions.h"
-#include "api/usage_warning.h"
 #include "api/write_path.h"
 #include "ashlar/path.h"
 #include "base/best_effort.h"
@@ -18,15 +17,19 @@
 #include "base/key_prefix.h"
 #include "base/key_space.h"
 #include "base/limits.h"
+#include "base/recycled.h"
 #include "base/try.h"
 #include "db/begun_commit.h"
 #include "db/engine.h"
 #include "env/posix/posix_env.h"
 #include "index/index_catalogue.h"
 #include "index/indexed_write.h"
+#include "txn/nesting.h"
+#include "txn/range_check.h"
 #include "txn/range_cursor.h"
 #include "txn/range_handle.h"
 #include "txn/transaction_state.h"
+#include "txn/usage.h"
 
 namespace ashlar {
 namespace {
@@ -84,10 +87,31 @@ auto open_checked(const Database& database, const Open& open) {
   return range;
 }
 
+// Runs a check of txn/range_check.h.
+Status check_keys(const Database& database, const Snapshot* snapshot, auto check,
+                  auto... arguments) {
+  const auto open = [&](auto from, auto to) {
+    return database.range(from, to, {.limit = 1, .snapshot = snapshot});
+  };
+  return check_outermost(open, check, arguments...);
+}
+
+Status check_prefix(const Database& database, std::string_view prefix, const Snapshot* snapshot) {
+  return has_wildcard(prefix) ? check_keys(database, snapshot, check_pattern, prefix) : Status();
+}
+
+template <typename Range>
+[[gnu::cold]] Range refused(const Database& database, Status refusal) {
+  return open_checked(database, [&] { return Range(std::move(refusal)); });
+}
+
+Status refuse_ttl(const WriteOptions& options) {
+  return options.ttl.count() == 0 ? Status() : Status::invalid_argument("this call takes no ttl");
+}
+
 // Has the calls of a transaction checked, unless the library needs it for a call of its own.
 template <typename Begin>
-auto begin_checked(const Database& database, const TransactionOptions& options,
-                   const Begin& begin) {
+auto begin_checked(const Database& database, const Begin& begin) {
   const InnerCalls inner;
   auto begun = begin();
   const Transaction* transaction = nullptr;
@@ -97,9 +121,8 @@ auto begin_checked(const Database& database, const TransactionOptions& options,
     transaction = &*begun;
   }
   if (transaction == nullptr || !inner.is_outermost()) return begun;
-  TransactionUsage& usage = rpc::usage_of(*transaction);
-  usage.sink = std::static_pointer_cast<UsageSink>(DatabaseInternals::lease(database));
-  usage.may_write = !options.read_only;
+  rpc::usage_of(*transaction).sink =
+      std::static_pointer_cast<UsageSink>(DatabaseInternals::lease(database));
   return begun;
 }
 
@@ -135,11 +158,6 @@ Database::Database(std::unique_ptr<Parts> parts)
     leases_.emplace_back(std::make_shared<Lease>(Lease{parts_}), sink);
 }
 
-Database::Database(Parts& parts)
-    : parts_(std::shared_ptr<Parts>(), &parts), engine_(parts.engine.get()) {
-  parts.usage->attach(this);
-}
-
 Database::~Database() {
   best_effort([this] { static_cast<void>(leave_to_leases()); });
 }
@@ -154,9 +172,9 @@ std::optional<Status> Database::leave_to_leases() {
           ? !engine_->is_inherited() && !engine_->read_only() && !engine_->hosting().memory_env
           : static_cast<bool>(parts_->delegate->direct_writer());
   if (!holds_folder) return Status();
-  warn_of_usage(parts_->logger,
-                "a Database was closed before a range, feed, pinned value or open transaction; its "
-                "folder stays locked until they are gone");
+  log_loss(parts_->logger,
+           "a Database was closed before a range, feed, pinned value or open transaction; its "
+           "folder stays locked until they are gone");
   return sync();
 }
 
@@ -194,10 +212,8 @@ Transaction* Database::bound_transaction() const {
   return parts_->bound.mine();
 }
 
-Transaction* Database::bound_for_write() {
-  Transaction* const bound = parts_->bound.mine_for_write();
-  if (bound == nullptr) parts_->bypass_check.note_direct_write();
-  return bound;
+Transaction* Database::bound_for_write(const WriteOptions& options) {
+  return parts_->bound.mine_for_write(options.durability);
 }
 
 Transaction* Database::reading_transaction(const Snapshot* snapshot) const {
@@ -211,14 +227,13 @@ const std::string& Database::path() const {
 // --- One key ---------------------------------------------------------------------------------
 
 Status Database::set(Text key, Text value, const WriteOptions& options) {
-  OutsideWrites::note(key);
   if (engine_ == nullptr) [[unlikely]] {
     if (const auto local = parts_->delegate->direct_writer())
       return local->set(key, value, options);
     return parts_->delegate->perform(
         {.method = Method::kSet, .key = key, .value = value, .write = options});
   }
-  if (auto* tx = bound_for_write()) return tx->set(key, value, options.ttl);
+  if (auto* tx = bound_for_write(options)) return tx->set(key, value, options.ttl);
   ASHLAR_TRY(check_key(key));
   const StoredKey stored(key);
   return parts_->write_path().run_with_entries(
@@ -295,12 +310,13 @@ Result<PinnedValue> Database::get_pinned(Text key, const ReadOptions& options) c
 }
 
 Status Database::del(Text key, const WriteOptions& options) {
-  parts_->usage->check_prefix(key);
-  OutsideWrites::note(key);
+  ASHLAR_TRY(refuse_ttl(options));
+  if (ends_with_wildcard(key)) [[unlikely]]
+    ASHLAR_TRY(check_keys(*this, nullptr, check_deleted_pattern, std::string_view(key)));
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->perform({.method = Method::kDelete, .key = key, .write = options});
   }
-  if (auto* tx = bound_for_write()) return tx->del(key);
+  if (auto* tx = bound_for_write(options)) return tx->del(key);
   ASHLAR_TRY(check_key(key));
   const StoredKey stored(key);
   return parts_->write_path().run_with_entries(
@@ -361,8 +377,11 @@ Result<std::vector<std::optional<std::string>>> Database::get_many(
 }
 
 EntryRange Database::range(Text from, Text to, const RangeOptions& options) const {
-  if (options.reverse && !to.empty() && from > to) [[unlikely]]
-    parts_->usage->check_swapped_bounds(to, from);
+  if (options.reverse && is_high_to_low(from, to)) [[unlikely]] {
+    Status refusal = check_keys(*this, options.snapshot, check_reverse_bounds,
+                                std::string_view(from), std::string_view(to));
+    if (!refusal.ok()) return refused<EntryRange>(*this, std::move(refusal));
+  }
   return open_checked(*this, [&] {
     if (engine_ == nullptr) [[unlikely]] {
       if (auto local = parts_->delegate->direct_scanner(options.snapshot)) {
@@ -385,12 +404,14 @@ EntryRange Database::range(Text from, Text to, const RangeOptions& options) cons
 }
 
 EntryRange Database::prefix(Text prefix, const RangeOptions& options) const {
-  parts_->usage->check_prefix(prefix);
+  if (Status refusal = check_prefix(*this, prefix, options.snapshot); !refusal.ok())
+    return refused<EntryRange>(*this, std::move(refusal));
   return range(prefix, end_of_prefix(prefix), options);
 }
 
 KeyRange Database::keys(Text prefix, const RangeOptions& options) const {
-  parts_->usage->check_prefix(prefix);
+  if (Status refusal = check_prefix(*this, prefix, options.snapshot); !refusal.ok())
+    return refused<KeyRange>(*this, std::move(refusal));
   return open_checked(*this, [&] {
     if (engine_ == nullptr) [[unlikely]] {
       if (auto local = parts_->delegate->direct_scanner(options.snapshot)) {
@@ -413,7 +434,7 @@ KeyRange Database::keys(Text prefix, const RangeOptions& options) const {
 }
 
 Result<uint64_t> Database::count(Text prefix, const ReadOptions& options) const {
-  parts_->usage->check_prefix(prefix);
+  ASHLAR_TRY(check_prefix(*this, prefix, options.snapshot));
   return count_range(prefix, end_of_prefix(prefix), options);
 }
 
@@ -430,12 +451,10 @@ Result<uint64_t> Database::count_range(Text from, Text to, const ReadOptions& op
 }
 
 Status Database::write(const Batch& batch, const WriteOptions& options) {
-  if (OutsideWrites::are_recorded()) [[unlikely]]
-    batch.for_each_write([](const Batch::Write& each) { OutsideWrites::note(each.key); });
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->perform({.method = Method::kWrite, .batch = &batch, .write = options});
   }
-  if (auto* tx = bound_for_write()) return tx->write(batch, options.ttl);
+  if (auto* tx = bound_for_write(options)) return tx->write(batch, options.ttl);
   const PlainBatch plain(batch, options.ttl);
   bool done = true;
   const Status status = parts_->write_path().run_with_entries(
@@ -452,7 +471,8 @@ Status Database::write(const Batch& batch, const WriteOptions& options) {
 }
 
 Status Database::del_range(Text from, Text to, const WriteOptions& options) {
-  if (auto* tx = bound_for_write()) return tx->del_range(from, to);
+  ASHLAR_TRY(refuse_ttl(options));
+  if (auto* tx = bound_for_write(options)) return tx->del_range(from, to);
   Batch batch;
   batch.del_range(from, to);
   return write(batch, options);
@@ -461,12 +481,11 @@ Status Database::del_range(Text from, Text to, const WriteOptions& options) {
 // --- Read, decide, write ---------------------------------------------------------------------
 
 Result<int64_t> Database::increment(Text key, Integer delta, const WriteOptions& options) {
-  OutsideWrites::note(key);
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->ask<int64_t>(
         {.method = Method::kIncrement, .key = key, .number = delta, .write = options});
   }
-  if (auto* tx = bound_for_write()) return tx->increment(key, delta, options.ttl);
+  if (auto* tx = bound_for_write(options)) return tx->increment(key, delta, options.ttl);
   ASHLAR_TRY(check_key(key));
   ASHLAR_TRY_ASSIGN(const uint64_t expires_at_ms, engine_->expiry_of(options.ttl));
   const StoredKey stored(key);
@@ -484,8 +503,6 @@ Result<int64_t> Database::increment(Text key, Integer delta, const WriteOptions&
 
 Result<bool> Database::compare_and_set(Text key, OptionalText expected, OptionalText desired,
                                        const WriteOptions& options) {
-  OutsideWrites::note(key);
-  if (expected && ends_with_wildcard(key)) parts_->usage->note_literal(key);
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->ask<bool>({.method = Method::kCompareAndSet,
                                         .key = key,
@@ -493,7 +510,7 @@ Result<bool> Database::compare_and_set(Text key, OptionalText expected, Optional
                                         .desired = desired,
                                         .write = options});
   }
-  if (auto* tx = bound_for_write()) {
+  if (auto* tx = bound_for_write(options)) {
     return tx->compare_and_set(key, expected, desired, options.ttl);
   }
   ASHLAR_TRY(check_key(key));
@@ -552,25 +569,25 @@ Result<std::optional<uint64_t>> Database::expires_at_ms(Text key,
 }
 
 Status Database::persist(Text key, const WriteOptions& options) {
-  OutsideWrites::note(key);
+  ASHLAR_TRY(refuse_ttl(options));
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->perform({.method = Method::kPersist, .key = key, .write = options});
   }
-  if (auto* tx = bound_for_write()) return tx->persist(key);
+  if (auto* tx = bound_for_write(options)) return tx->persist(key);
   return parts_->write_path().run_transaction(options, "persist",
                                               [&](Transaction& tx) { return tx.persist(key); });
 }
 
 Status Database::expire(Text key, std::chrono::system_clock::time_point at,
                         const WriteOptions& options) {
-  OutsideWrites::note(key);
+  ASHLAR_TRY(refuse_ttl(options));
   if (engine_ == nullptr) [[unlikely]] {
     return parts_->delegate->perform({.method = Method::kExpire,
                                       .key = key,
                                       .number = rpc::milliseconds_of(at),
                                       .write = options});
   }
-  if (auto* tx = bound_for_write()) return tx->expire(key, at);
+  if (auto* tx = bound_for_write(options)) return tx->expire(key, at);
   return parts_->write_path().run_transaction(options, "expire",
                                               [&](Transaction& tx) { return tx.expire(key, at); });
 }
@@ -578,10 +595,13 @@ Status Database::expire(Text key, std::chrono::system_clock::time_point at,
 // --- Transactions ----------------------------------------------------------------------------
 
 Transaction Database::begin(const TransactionOptions& options) {
-  return begin_checked(*this, options, [&] {
-    return engine_ == nullptr
-               ? parts_->delegate->begin(options, {})
-               : parts_->bypass_check.begin(*engine_, options, parts_->indexes.get());
+  return begin_checked(*this, [&] {
+    if (engine_ == nullptr) return parts_->delegate->begin(options, {});
+    if (!options.read_only) engine_->clock_keeper().rewind_if_ahead();
+    auto state = std::allocate_shared<TransactionState>(RecyclingAllocator<TransactionState>(),
+                                                        *engine_, options, parts_->indexes.get());
+    state->set_validates_expiry(true);
+    return Transaction(std::move(state));
   });
 }
 
@@ -593,7 +613,7 @@ Transaction DatabaseInternals::begin(Database& database, const TransactionOption
                                      const rpc::Attempt& attempt) {
   if (options.read_only) return database.begin(options);
   if (database.engine_ == nullptr) {
-    return begin_checked(database, options,
+    return begin_checked(database,
                          [&] { return database.parts_->delegate->begin(options, attempt); });
   }
   const std::chrono::milliseconds turn = turn_after(attempt.conflicts);
@@ -618,21 +638,32 @@ Transaction Database::begin_attempt(int conflicts, bool is_last,
 }
 
 Status Database::begin_transaction(const TransactionOptions& options) {
-  ASHLAR_TRY(require_unbound());
+  ASHLAR_TRY(require_no_scope());
+  if (parts_->thread_transactions().mine() != nullptr)
+    return Status::invalid_argument("this thread has a transaction open already");
   const auto try_begin = [&] {
     return engine_ != nullptr ? Result<Transaction>(begin(options))
                               : parts_->delegate->try_begin(options, {});
   };
-  ASHLAR_TRY_ASSIGN(Transaction begun, begin_checked(*this, options, try_begin));
+  ASHLAR_TRY_ASSIGN(Transaction begun, begin_checked(*this, try_begin));
   rpc::usage_of(begun).release_database();  // which owns it
-  parts_->thread_transactions().bind(std::move(begun), options);
+  parts_->thread_transactions().bind(std::move(begun));
   return {};
 }
 
 Status Database::require_unbound() const {
   if (engine_ != nullptr) ASHLAR_TRY(engine_->check_process());
   if (parts_->thread_transactions().mine() == nullptr) return {};
-  return Status::invalid_argument("this thread has a transaction open already");
+  return Status::invalid_argument(
+      "this call cannot be part of the transaction that is open already; make it in outside()");
+}
+
+Status Database::require_no_scope() const {
+  if (engine_ != nullptr) ASHLAR_TRY(engine_->check_process());
+  if (parts_->thread_transactions().scope() == nullptr) return {};
+  return Status::invalid_argument(
+      "the body of transact() or outside() cannot begin or end its thread's transaction; use "
+      "transact(), or end the transaction that the body was given");
 }
 
 Result<Transaction*> Database::require_bound() const {
@@ -643,6 +674,7 @@ Result<Transaction*> Database::require_bound() const {
 }
 
 Status Database::commit() {
+  ASHLAR_TRY(require_no_scope());
   ASHLAR_TRY_ASSIGN(Transaction* const tx, require_bound());
   // However it ends: the calls behind it are not meant to be part of it.
   struct Unbound {
@@ -653,6 +685,7 @@ Status Database::commit() {
 }
 
 Status Database::rollback() {
+  ASHLAR_TRY(require_no_scope());
   ASHLAR_TRY(require_bound().status());
   parts_->thread_transactions().unbind();
   return {};
@@ -671,18 +704,22 @@ Status Database::rollback_to(std::string_view name) {
 Status Database::run_attempts(const TransactionOptions& options,
                               const std::function<Status(Transaction&)>& body) {
   constexpr int kMostConflicts = 100;
-  ASHLAR_TRY(require_unbound());
+  if (engine_ != nullptr) ASHLAR_TRY(engine_->check_process());
+  ThreadTransactions& threads = parts_->thread_transactions();
+  if (Transaction* const outer = threads.mine(!options.read_only)) {
+    const ThreadTransactions::Scope scope(threads, outer);
+    return run_nested(*outer, options, [&](Transaction& nested) { return run_body(nested, body); });
+  }
   Env& env = engine_ != nullptr ? engine_->env() : *real_env();
   for (int conflicts = 0;; env.sleep(ashlar::pause_after(++conflicts, env))) {
     const uint64_t begun_ns = engine_ == nullptr ? env.monotonic_ns() : 0;
     Transaction transaction = begin_attempt(conflicts, conflicts == kMostConflicts, options);
-    // A body that writes through the database must not wait for its own turn.
+    // A body that writes outside() must not wait for its own turn.
     if (const auto& state = DatabaseInternals::state(transaction)) state->lend_turn();
-    const OutsideWrites outside(&rpc::usage_of(transaction));
+    TransactionAlias joined(transaction);
+    const ThreadTransactions::Scope scope(threads, &joined.get());
     Status done = run_body(transaction, body);
     if (done.ok() && transaction.is_open()) done = transaction.commit();
-    if (done.is(StatusCode::kConflict))
-      parts_->usage->warn_of(check_conflict(done.message(), outside.keys()));
     if (!done.is(StatusCode::kConflict) || conflicts == kMostConflicts) return done;
     transaction.rollback();
     if (engine_ == nullptr) {
@@ -690,6 +727,11 @@ Status Database::run_attempts(const TransactionOptions& options,
       env.sleep(pause_after_remote(conflicts + 1, attempt, env));
     }
   }
+}
+
+void Database::run_outside(const std::function<void()>& body) const {
+  const ThreadTransactions::Scope scope(parts_->thread_transactions(), nullptr);
+  body();
 }
 
 // --- Moments and care ------------------------------------------------------------------------

@@ -67,10 +67,7 @@ Status add_change(const Update::Change& change, JsonUpdate* update) {
   } else if (change.kind != Update::Kind::kUnset) {
     ASHLAR_TRY_ASSIGN(value, parse_json(change.json));
   }
-  if (change.kind == Update::Kind::kMerge) {
-    update->merge(std::move(value));
-    return {};
-  }
+  if (change.kind == Update::Kind::kMerge) return add_merge_patch(std::move(value), update);
   ASHLAR_TRY_ASSIGN(UpdatePath path, parse_update_path(change.path, parse_path_or_names));
   if (change.kind == Update::Kind::kIncrement) {
     update->increment(std::move(path), std::move(value));
@@ -80,6 +77,12 @@ Status add_change(const Update::Change& change, JsonUpdate* update) {
     return add_update_operation(operator_of(change.kind), std::move(path), value, update);
   }
   return {};
+}
+
+Status check_upsert_ttl(const Update& update, std::chrono::milliseconds ttl) {
+  if (ttl.count() <= 0 || update.is_upsert()) return {};
+  return Status::invalid_argument(
+      "an update's ttl applies only to a key that an upsert creates; use expire for any other");
 }
 
 }  // namespace
@@ -130,12 +133,10 @@ Result<std::string> Database::get_path(Text key, Text path, const ReadOptions& o
 
 Status Database::update(Text key, const Update& update, const WriteOptions& options) {
   const rpc::Call call{.method = Method::kUpdate, .key = key, .update = &update, .write = options};
-  const InnerCalls inner;
-  if (inner.is_outermost()) ASHLAR_TRY(parts_->usage->check_write(call));
-  OutsideWrites::note(key);
+  ASHLAR_TRY(check_upsert_ttl(update, options.ttl));
   if (engine_ == nullptr) [[unlikely]]
     return parts_->delegate->perform(call);
-  if (auto* tx = bound_for_write()) return tx->update(key, update, options.ttl);
+  if (auto* tx = bound_for_write(options)) return tx->update(key, update, options.ttl);
   return parts_->write_path().run_on_key(
       key, options, "update", [&](Transaction& tx) { return tx.update(key, update, options.ttl); });
 }
@@ -149,10 +150,8 @@ Result<std::string> Transaction::get_path(Text key, Text path) {
 Status Transaction::update(Text key, const Update& update, std::chrono::milliseconds ttl) {
   const rpc::Call call{
       .method = Method::kUpdate, .key = key, .update = &update, .write = {.ttl = ttl}};
-  rpc::usage_of(*this).note_write(key, update.is_upsert());
-  const InnerCalls inner;
-  if (UsageCheck* check = inner.is_outermost() ? DatabaseInternals::usage_check(*this) : nullptr)
-    ASHLAR_TRY(check->check_write(call));
+  ASHLAR_TRY(check_upsert_ttl(update, ttl));
+  ASHLAR_TRY(admit_write());
   if (state_ == nullptr) return rpc::delegate_of(*this).perform(call);
   ASHLAR_TRY(state_->usable());
   ASHLAR_TRY_ASSIGN(const uint64_t new_expires_at_ms, state_->expiry_of(ttl));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/database_parts.h"
+#include "api/match_probe.h"
 #include "ashlar/call_scope.h"
 #include "ashlar/database.h"
 #include "base/status_subcode.h"
@@ -73,7 +74,7 @@ Status Database::create_index(std::string_view name, const IndexOptions& options
   ASHLAR_TRY_ASSIGN(stored.fields, read_signs(options.fields));
   const rpc::Call call{.method = Method::kCreateIndex, .key = name, .index = &stored};
   const InnerCalls inner;
-  if (inner.is_outermost()) ASHLAR_TRY(parts_->usage->check_write(call));
+  if (inner.is_outermost()) ASHLAR_TRY(check_call(call, probe_of(*this, nullptr)));
   const Status created = engine_ != nullptr ? parts_->indexes->create(name, stored)
                          : options.exist_ok ? perform_repeatedly(*parts_->delegate, call)
                                             : parts_->delegate->perform(call);

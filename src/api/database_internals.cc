@@ -22,18 +22,6 @@ std::unique_ptr<Database> DatabaseInternals::with_delegate(
       new Database(std::make_unique<Database::Parts>(std::move(delegate), logger)));
 }
 
-#pragma GCC visibility push(default)
-namespace json_internal {
-
-// ashlar/json_conversion.h declares this. The library does not include it, and so builds without
-// nlohmann-json.
-void warn(const Transaction& transaction, const Warning& warning) {
-  if (UsageCheck* const check = DatabaseInternals::usage_check(transaction)) check->warn(warning);
-}
-
-}  // namespace json_internal
-#pragma GCC visibility pop
-
 Result<Statistics> DatabaseInternals::statistics(const Database& database) {
   if (database.engine_ != nullptr) return database.engine_->statistics();
   return delegate(database)->ask<Statistics>({.method = rpc::Method::kStatistics});

@@ -40,26 +40,23 @@ struct DatabaseInternals {
     transaction.state_->set_validates_expiry(false);
     return transaction;
   }
-  // The transaction from begin_transaction() on the calling thread; null if there is none.
+  // The transaction that the calling thread's calls join; null if there is none.
   static const Transaction* bound(const Database& database) {
     return database.parts_->thread_transactions().mine();
   }
   static const Transaction* bound_for_write(Database& database) {
-    return database.bound_for_write();
+    return database.bound_for_write({});
   }
-  static UsageCheck* usage_check(const Database& database) { return database.parts_->usage.get(); }
-  // Points to usage_check(), as a UsageSink, and keeps the parts alive after the Database is gone.
+  static Status admit_write(const Transaction& transaction) { return transaction.admit_write(); }
+  // Points to the UsageSink, and keeps the parts alive after the Database is gone.
   // Threads get different leases, so that they do not count references in one cache line.
   static std::shared_ptr<void> lease(const Database& database) {
     if (database.leases_.empty()) return nullptr;
     return database.leases_[ShardedCounter::this_thread_shard()];
   }
+  // Null if the library has begun the transaction.
   static std::shared_ptr<void> lease(const Transaction& transaction) {
     return rpc::usage_of(transaction).sink;
-  }
-  // Null if the library has begun the transaction.
-  static UsageCheck* usage_check(const Transaction& transaction) {
-    return dynamic_cast<UsageCheck*>(rpc::usage_of(transaction).sink.get());
   }
   // Its state; also null if that is in another process.
   static TransactionState* bound_transaction(const Database& database) {

@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "db/memory/memory_plan.h"
 #include "env/memory_env.h"
+#include "env/posix/posix_env.h"
 
 namespace ashlar {
 

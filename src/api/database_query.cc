@@ -5,17 +5,15 @@
 #include "api/back_off.h"
 #include "api/database_internals.h"
 #include "api/database_parts.h"
+#include "api/match_probe.h"
 #include "ashlar/database.h"
-#include "ashlar/write_hold.h"
 #include "base/coding.h"
-#include "base/key_prefix.h"
 #include "base/try.h"
 #include "document/json_text.h"
 #include "query/grouping.h"
 #include "query/listed_keys.h"
 #include "query/query_calls.h"
 #include "query/result_window.h"
-#include "query/time_forms.h"
 #include "txn/range_cursor.h"
 #include "txn/range_handle.h"
 
@@ -156,9 +154,8 @@ JsonRange run_for_results(const Target& target, const rpc::Call& call) {
 }
 
 Changed change_on(const Transaction& transaction, const rpc::Call& call) {
-  TransactionUsage& usage = rpc::usage_of(transaction);
-  OutsideWrites::note({}, &usage);
-  if (call.method != Method::kUpdateOne) usage.has_bulk_change = true;
+  ASHLAR_TRY(DatabaseInternals::admit_write(transaction));
+  if (call.method != Method::kUpdateOne) rpc::usage_of(transaction).has_bulk_change = true;
   return run_on<Changed>(transaction, call);
 }
 
@@ -179,11 +176,10 @@ Changed change_until_committed(Database& database, const rpc::Call& call) {
 Changed change_on(Database& database, const rpc::Call& call) {
   if (call.snapshot != nullptr)
     return Status::invalid_argument("documents are changed as they are now, not as of a snapshot");
-  OutsideWrites::note({});
   auto* const delegate = DatabaseInternals::delegate(database);
   if (const Transaction* bound =
           delegate == nullptr ? DatabaseInternals::bound_for_write(database) : nullptr)
-    return run_on<Changed>(*bound, call);
+    return change_on(*bound, call);
   Changed changed = delegate != nullptr ? run_through<Changed>(*delegate, call)
                                         : change_until_committed(database, call);
   return changed.ok() ? std::move(changed) : advise_batches(call.value, changed.status());
@@ -220,40 +216,6 @@ std::optional<QueryOptions> adapt_token(const rpc::Call& call) {
   return options;
 }
 
-template <typename Outcome>
-bool may_be_empty(const Outcome& outcome, const rpc::Call& call) {
-  if constexpr (kIsRange<Outcome>) {
-    return outcome.begin() == outcome.end() ||
-           (call.grouping != nullptr && call.grouping->by.empty());
-  } else if constexpr (std::is_same_v<Outcome, Changed>) {
-    return outcome->documents == 0;
-  } else if constexpr (std::is_same_v<Outcome, Count>) {
-    return *outcome == 0;
-  }
-  return true;
-}
-
-// Judges by the text of the first row, so that the order of other data is rarely checked. A field
-// that is missing or null sorts first, and says nothing about the other rows.
-template <typename Outcome>
-bool may_have_times(const Outcome& outcome, const rpc::Call& call) {
-  const auto may_hide_times = [](std::string_view row) {
-    return may_hold_time(row) || row.find("null") != row.npos;
-  };
-  if constexpr (std::is_same_v<Outcome, DocumentRange>) {
-    if (call.query->sort.empty() || outcome.begin() == outcome.end()) return false;
-    const std::string_view row = (*outcome.begin()).value;
-    const auto is_missing = [&](const SortField& field) {
-      return row.find('"' + field.path.substr(field.path.rfind('.') + 1) + '"') == row.npos;
-    };
-    return !call.query->fields.empty() || may_hide_times(row) ||
-           std::ranges::any_of(call.query->sort, is_missing);
-  } else if constexpr (kIsRange<Outcome>) {
-    return outcome.begin() != outcome.end() && may_hide_times(*outcome.begin());
-  }
-  return false;
-}
-
 template <typename Outcome, typename Target>
 Outcome run_query(Target& target, rpc::Call call) {
   const auto run = [&] {
@@ -266,35 +228,21 @@ Outcome run_query(Target& target, rpc::Call call) {
     }
   };
   const InnerCalls inner;
-  UsageCheck* const check = DatabaseInternals::usage_check(target);
-  if (!inner.is_outermost() || check == nullptr || lists_keys(call.query->after)) return run();
-  check->check_call(call);
+  std::shared_ptr<void> lease = inner.is_outermost() ? DatabaseInternals::lease(target) : nullptr;
+  if (lease == nullptr || lists_keys(call.query->after)) return run();
   const std::optional<QueryOptions> adapted =
       call.query->after.empty() ? std::nullopt : adapt_token(call);
   if (adapted) call.query = &*adapted;
-  if constexpr (std::is_same_v<Outcome, Changed>) {
-    ASHLAR_TRY(check->check_exclusions(call, [&](std::string_view filter) {
-      return target.count_where(call.key, filter, {.limit = 1});
-    }));
-    check->check_result(call, false, true);  // while the documents are still there
-    ASHLAR_TRY(WriteHold::check());
-  }
-  Outcome outcome = run();
-  const bool is_empty = outcome.status().ok() && may_be_empty(outcome, call);
-  if (is_empty || (outcome.status().ok() && !std::is_same_v<Outcome, Changed>))
-    check->check_result(call, is_empty, may_have_times(outcome, call));
+  Status refusal = check_call(call, probe_of(target, call.query));
+  Outcome outcome = refusal.ok() ? run() : Outcome(std::move(refusal));
   if constexpr (std::is_same_v<Outcome, DocumentRange>) {
-    if constexpr (std::is_same_v<Target, Transaction>) {
-      outcome = watch_loop(std::move(outcome), target, end_of_prefix(call.key),
-                           call.query->sort.empty() && call.query->limit == UINT64_MAX);
-    }
     if (outcome.status().ok()) {
       outcome = Outcome(std::make_unique<ShapedCursor>(
           std::move(outcome), shape_of_query(call.key, call.value, *call.query)));
     }
   }
   if constexpr (kIsRange<Outcome>) {
-    return hand_out(std::move(outcome), DatabaseInternals::lease(target));
+    return hand_out(std::move(outcome), std::move(lease));
   } else {
     return outcome;
   }

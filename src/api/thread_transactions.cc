@@ -2,16 +2,13 @@
 
 #include <utility>
 
-#include "api/usage_warning.h"
 #include "base/anchor.h"
+#include "txn/delegate.h"
+#include "txn/usage.h"
 
 namespace ashlar {
 namespace {
 
-constexpr uint64_t kOldTransactionNs = 10'000'000'000;
-constexpr char kOldTransactionWarning[] =
-    "a write joined a transaction that has been open for over 10 s, and is lost without commit(). "
-    "Call rollback() after an error, or set age_limit if the transaction is meant to be long";
 constexpr char kEndedThreadWarning[] =
     "a thread ended between begin_transaction() and commit(); its uncommitted writes are discarded";
 constexpr char kClosedDatabaseWarning[] =
@@ -33,7 +30,7 @@ uint64_t number_of_this_thread() {
 class ThreadTransactions::Life {
  public:
   ~Life() {
-    if (writers_ > 0 && forks_ == fork_count()) warn_of_usage({}, kEndedThreadWarning);
+    if (writers_ > 0 && forks_ == fork_count()) log_loss({}, kEndedThreadWarning);
   }
   // Returns nothing for a thread that is ending and still uses the database.
   static std::optional<std::weak_ptr<Life>> of_this_thread() {
@@ -60,9 +57,7 @@ ThreadTransactions::~ThreadTransactions() {
   for (auto& [thread, bound] : by_thread_) report_discarded(bound);
 }
 
-void ThreadTransactions::bind(Transaction transaction, const TransactionOptions& options) {
-  const uint64_t old_at_ns =
-      options.age_limit.count() > 0 ? UINT64_MAX : env_.monotonic_ns() + kOldTransactionNs;
+void ThreadTransactions::bind(Transaction transaction) {
   const Locked lock(mutex_);
   for (auto at = by_thread_.begin(); at != by_thread_.end();) {
     if (at->second.has_ended()) {
@@ -72,8 +67,8 @@ void ThreadTransactions::bind(Transaction transaction, const TransactionOptions&
       ++at;
     }
   }
-  by_thread_.emplace(number_of_this_thread(), Bound{std::move(transaction), Life::of_this_thread(),
-                                                    old_at_ns, options.read_only});
+  by_thread_.emplace(number_of_this_thread(),
+                     Bound{std::move(transaction), Life::of_this_thread()});
   count_.store(by_thread_.size(), std::memory_order_release);
 }
 
@@ -88,13 +83,7 @@ Transaction* ThreadTransactions::find(bool writes) {
   const auto found = by_thread_.find(number_of_this_thread());
   if (found == by_thread_.end()) return nullptr;
   Bound& bound = found->second;
-  if (writes && !bound.is_read_only) {
-    set_has_writes(bound, true);
-    if (env_.monotonic_ns() >= bound.old_at_ns) {
-      bound.old_at_ns = UINT64_MAX;
-      warn_of_usage(logger_, kOldTransactionWarning);
-    }
-  }
+  if (writes && !rpc::usage_of(bound.transaction).is_read_only) set_has_writes(bound, true);
   return &bound.transaction;
 }
 
@@ -107,9 +96,9 @@ void ThreadTransactions::report_discarded(Bound& bound) const {
   if (!bound.has_writes) return;
   set_has_writes(bound, false);
   if (!bound.has_ended()) {
-    warn_of_usage(logger_, kClosedDatabaseWarning);
+    log_loss(logger_, kClosedDatabaseWarning);
   } else if (logger_) {
-    warn_of_usage(logger_, kEndedThreadWarning);
+    log_loss(logger_, kEndedThreadWarning);
   }
 }
 

@@ -1,4 +1,4 @@
-// The transactions that are bound to threads: begin_transaction() to commit().
+// The transactions that calls on a database join: that of transact(), or of begin_transaction().
 #pragma once
 
 #include <atomic>
@@ -6,29 +6,61 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "ashlar/transaction.h"
 #include "base/mutex.h"
-#include "env/env.h"
 #include "env/forks.h"
 
 namespace ashlar {
 
 // A thread that ends with its transaction open leaves it to nobody: it is rolled back when another
-// thread begins one, or with this object. Discarding writes in that way gives a warning, as does a
-// write that joins an old transaction.
+// thread begins one, or with this object. Discarding writes in that way is logged.
 //
-// Ownership: the environment and the logger must outlive it.
+// Ownership: the logger must outlive it.
 // Threads:   any; each sees only its own transaction.
 class ThreadTransactions {
  public:
-  ThreadTransactions(Env& env, const Logger& logger) : env_(env), logger_(logger) {}
+  // For its life, its thread's calls join this transaction while it is open; null: none. Scopes
+  // nest, and the innermost of a database counts.
+  class Scope {
+   public:
+    Scope(const ThreadTransactions& owner, Transaction* transaction)
+        : owner_(owner), transaction_(transaction) {}
+    ~Scope() { innermost_ = outer_; }
+    Scope(const Scope&) = delete;
+    Scope& operator=(const Scope&) = delete;
+
+   private:
+    friend ThreadTransactions;
+
+    const ThreadTransactions& owner_;
+    Transaction* const transaction_;
+    const Scope* const outer_ = std::exchange(innermost_, this);
+  };
+
+  explicit ThreadTransactions(const Logger& logger) : logger_(logger) {}
   ~ThreadTransactions();
 
-  // Null if the calling thread has none; costs one load while no thread has.
-  Transaction* mine() { return has_any() ? find(false) : nullptr; }
-  Transaction* mine_for_write() { return has_any() ? find(true) : nullptr; }
-  void bind(Transaction transaction, const TransactionOptions& options);
+  // Null if the calling thread has none; costs two loads while no thread has.
+  Transaction* mine(bool writes = false) {
+    if (const Scope* const own = scope()) [[unlikely]]
+      return own->transaction_ != nullptr && own->transaction_->is_open() ? own->transaction_
+                                                                          : nullptr;
+    return has_any() ? find(writes) : nullptr;
+  }
+  Transaction* mine_for_write(std::optional<Durability> durability) {
+    Transaction* const transaction = mine(true);
+    if (transaction != nullptr) transaction->require_durability(durability);
+    return transaction;
+  }
+  // The calling thread's innermost; null if it has none.
+  const Scope* scope() const {
+    const Scope* at = innermost_;
+    while (at != nullptr && &at->owner_ != this) at = at->outer_;
+    return at;
+  }
+  void bind(Transaction transaction);
   void unbind();
 
  private:
@@ -38,8 +70,6 @@ class ThreadTransactions {
 
     Transaction transaction;
     std::optional<std::weak_ptr<Life>> life;
-    uint64_t old_at_ns;  // UINT64_MAX: no warning about its age is due
-    bool is_read_only;
     bool has_writes = false;
   };
 
@@ -52,7 +82,7 @@ class ThreadTransactions {
   void set_has_writes(Bound& bound, bool has_writes) const;
   void report_discarded(Bound& bound) const;
 
-  Env& env_;
+  static inline thread_local constinit const Scope* innermost_ = nullptr;
   const Logger& logger_;
   const unsigned forks_ = watch_forks();
   std::atomic<std::size_t> count_{0};

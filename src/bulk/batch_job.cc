@@ -16,6 +16,7 @@
 #include "bulk/job_record.h"
 #include "bulk/repeat_check.h"
 #include "bulk/slot_batches.h"
+#include "env/posix/posix_env.h"
 #include "index/stored_document.h"
 
 namespace ashlar {

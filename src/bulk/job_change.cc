@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/database_internals.h"
+#include "api/match_probe.h"
 #include "base/hash.h"
 #include "base/try.h"
 #include "document/json_text.h"
@@ -43,17 +43,14 @@ Status JobChange::prepare() {
 }
 
 Status JobChange::check(const Database& database) const {
-  const QueryOptions options{.limit = 1};
+  const QueryOptions options;
   const rpc::Call call{.method = update_ ? rpc::Method::kUpdateWhere : rpc::Method::kDeleteWhere,
                        .key = prefix_,
                        .value = filter_,
                        .operand = update_ ? *update_ : std::string_view(),
                        .query = &options};
-  UsageCheck& usage = *DatabaseInternals::usage_check(database);
-  ASHLAR_TRY(usage.check_write(call));
-  return usage.check_exclusions(call, [&](std::string_view filter) {
-    return database.count_where(prefix_, filter, options);
-  });
+  const InnerCalls inner;
+  return check_call(call, probe_of(database, nullptr));
 }
 
 JobRecord JobChange::new_record(uint64_t run) const {

@@ -88,6 +88,14 @@ ashlar_status ashlar_transact(ashlar_db* db, const ashlar_txn_options* options,
   });
 }
 
+ashlar_status ashlar_outside(ashlar_db* db, ashlar_status (*body)(void* context), void* context) {
+  return guarded([&]() -> Status {
+    ASHLAR_TRY_ASSIGN(const Database* const database, use(db));
+    if (body == nullptr) return null_argument("body");
+    return database->outside([&] { return status_of_callback([&] { return body(context); }); });
+  });
+}
+
 }  // extern "C"
 #pragma GCC visibility pop
 }  // namespace ashlar::c

@@ -55,7 +55,7 @@ class ConnectedDatabase final : public rpc::DatabaseDelegate {
  private:
   struct Process {
     explicit Process(const ConnectedDatabase& database)
-        : endpoint(database.make_endpoint_()), bound(*real_env(), database.logger_) {}
+        : endpoint(database.make_endpoint_()), bound(database.logger_) {}
 
     const unsigned forks = watch_forks();
     const std::shared_ptr<Endpoint> endpoint;
@@ -100,7 +100,7 @@ Status ConnectedDatabase::close() {
 
 Transaction* ConnectedDatabase::transaction_for(const Call& call) {
   if (call.snapshot != nullptr || !joins_transaction(call.method)) return nullptr;
-  return is_write(call.method) ? bound().mine_for_write() : bound().mine();
+  return is_write(call.method) ? bound().mine_for_write(call.write.durability) : bound().mine();
 }
 
 Result<rpc::Delegate*> ConnectedDatabase::receiver_of(const Call& call) {

@@ -160,6 +160,7 @@ class GuestTransaction final : public rpc::Delegate {
                     .reverse = attempt.rebases,
                     .transaction = &options};
     validates_reads_ = remote::validates_reads(options);
+    is_on_disk_ = options.durability == Durability::kDisk;
     if (attempt.may_queue && turn_after(attempt.conflicts).count() == 0 &&
         link_->has_idle_channel()) {
       queue_ = std::make_shared<RequestQueue>(link_, link_->new_object());
@@ -198,7 +199,13 @@ class GuestTransaction final : public rpc::Delegate {
     const auto send = [this](const Call& numbered) {
       return answer_in(queue_->exchange(numbered));
     };
-    return or_lost(code_of_loss_, slots_.send_once(call, slot_, send));
+    Result<Answer> answer = or_lost(code_of_loss_, slots_.send_once(call, slot_, send));
+    if (!answer.ok() || is_on_disk_ || call.write.durability != Durability::kDisk) return answer;
+    // The holder has fixed the commit's durability at the beginning.
+    const Status synced = link_->run(0, {.method = Method::kSync}).status();
+    return synced.ok() ? std::move(answer)
+                       : Status(StatusCode::kUncertain,
+                                "the commit may not be on disk: " + std::string(synced.message()));
   }
 
   const std::shared_ptr<HolderLink> link_;
@@ -207,6 +214,7 @@ class GuestTransaction final : public rpc::Delegate {
   const StatusCode code_of_loss_;
   std::shared_ptr<RequestQueue> queue_;  // null until begin() has succeeded
   bool has_written_ = false;
+  bool is_on_disk_ = false;
   bool validates_reads_ = false;
 };
 

@@ -5,6 +5,7 @@
 
 #include "base/job_keys.h"
 #include "base/try.h"
+#include "base/ttl.h"
 #include "compaction/metadata_limits.h"
 #include "db/begun_commit.h"
 #include "db/write/range_deletion_limit.h"
@@ -21,10 +22,6 @@ constexpr unsigned kLatencySampling = 32;
 bool sample_this_call() {
   thread_local unsigned calls = 0;
   return calls++ % kLatencySampling == 0;
-}
-
-[[gnu::cold]] Status refuse_ttl(std::chrono::milliseconds ttl) {
-  return Status::invalid_argument("ttl is negative: " + std::to_string(ttl.count()) + " ms");
 }
 
 }  // namespace
@@ -87,9 +84,10 @@ Status Engine::set(std::string_view key, std::string_view value, const WriteOpti
 
 Result<uint64_t> Engine::expiry_of(std::chrono::milliseconds ttl) const {
   if (ttl.count() == 0) return uint64_t{0};
-  if (ttl.count() < 0) return refuse_ttl(ttl);
   clock_keeper_.rewind_if_ahead();
-  return context_.clock.now_ms() + static_cast<uint64_t>(ttl.count());
+  const uint64_t now_ms = context_.clock.now_ms();
+  ASHLAR_TRY(check_ttl(ttl, now_ms));
+  return now_ms + static_cast<uint64_t>(ttl.count());
 }
 
 Result<bool> Engine::wait_for_job() {

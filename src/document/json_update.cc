@@ -1,6 +1,7 @@
 #include "document/json_update.h"
 
 #include <algorithm>
+#include <ranges>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -11,12 +12,43 @@
 #include "document/json_places.h"
 #include "document/json_text.h"
 #include "document/update_arithmetic.h"
+#include "document/utf8.h"
 
 namespace ashlar {
 namespace {
 
 // For operations that compare each element several times.
 constexpr std::size_t kStepsToOrderValue = 4;
+constexpr std::size_t kMaximumShownBytes = 100;
+
+// A name with a dot is meant literally if the document has it, or has others like it, as a map of
+// hosts does, and nothing at the start of that path.
+Status refuse_paths(const JsonValue& patch, const JsonValue& document) {
+  if (!patch.is_object()) return {};
+  const auto start_of = [](std::string_view name) {
+    return name.substr(0, name.find_first_of(".["));
+  };
+  const auto is_dotted = [&](const JsonValue::Member& member) {
+    return start_of(member.name) != member.name;
+  };
+  // Each name takes a search, and a mistake shows in the first ones.
+  for (const auto& member :
+       patch.as_object() | std::views::filter(is_dotted) | std::views::take(16)) {
+    const std::string& name = member.name;
+    if (document.find(name) != nullptr) continue;
+    const bool may_be_literal =
+        member.value.is_null() || name.contains(' ') || name.ends_with('.') ||
+        (document.is_object() && std::ranges::any_of(document.as_object(), is_dotted));
+    if (may_be_literal && document.find(start_of(name)) == nullptr) continue;
+    const std::string shown = utf8_or_printable(name.substr(0, kMaximumShownBytes));
+    return Status::invalid_argument(std::string(R"(a merge patch has no paths: write {"$set": {")")
+                                        .append(shown)
+                                        .append(R"(": ...}}. For a field of that name, set $[')")
+                                        .append(shown)
+                                        .append("'] there"));
+  }
+  return {};
+}
 
 struct Footprint {
   std::size_t values = 0;
@@ -266,17 +298,9 @@ JsonUpdate& JsonUpdate::rename(SingularPath from, SingularPath to) {
 JsonUpdate& JsonUpdate::merge(JsonValue patch) {
   routes_.add_patch(patch);
   auto action = [patch = std::move(patch)](JsonValue* root, const SingularPath&) {
-    merge_patch(patch, root);
-    return Status();
-  };
-  return add(Reads::kNothing, {"merge", SingularPath(), std::move(action)});
-}
-
-JsonUpdate& JsonUpdate::merge_into_object(JsonValue patch) {
-  routes_.add_patch(patch);
-  auto action = [patch = std::move(patch)](JsonValue* root, const SingularPath&) {
     if (!root->is_object() && !root->is_null())
       return Status::invalid_argument("the value is not an object");
+    ASHLAR_TRY(refuse_paths(patch, *root));
     merge_patch(patch, root);
     return Status();
   };

@@ -70,10 +70,9 @@ class JsonUpdate {
   // Moves a member, if it exists. Neither path may lead through an array or lie within the other.
   JsonUpdate& rename(SingularPath from, SingularPath to);
   // JSON Merge Patch (RFC 7386) of the whole document: members of the patch replace those of the
-  // document, null removes them, objects are merged.
+  // document, null removes them, objects are merged. A document that is neither an object nor null
+  // is an error, as is a name that reads as a path.
   JsonUpdate& merge(JsonValue patch);
-  // The same, but a document that is neither an object nor null is an error, and is not replaced.
-  JsonUpdate& merge_into_object(JsonValue patch);
 
   bool is_empty() const { return operations_.empty(); }
   // What has to be parsed of a document for apply().

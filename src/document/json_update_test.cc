@@ -187,8 +187,9 @@ TEST(JsonUpdate, MergePatchOfTheAppendixOfRfc7386) {
       {"{}", R"({"a":{"bb":{"ccc":null}}})", R"({"a":{"bb":{}}})"},
   };
   for (const Example& example : kExamples) {
-    EXPECT_EQ(updated(example.original, JsonUpdate().merge(json(example.patch))), example.result)
-        << example.original << " with " << example.patch;
+    JsonValue merged = json(example.original);
+    merge_patch(json(example.patch), &merged);
+    EXPECT_EQ(to_json(merged), example.result) << example.original << " with " << example.patch;
   }
 }
 

@@ -66,11 +66,8 @@ Status add_operator(const std::string& name, const JsonValue& operands, JsonUpda
 Status add_changes(JsonValue changes, JsonUpdate* update) {
   if (!changes.is_object()) return Status::invalid_argument("update: not an object");
   const auto& members = changes.as_object();
-  if (std::none_of(members.begin(), members.end(), is_operator)) {
-    ASHLAR_TRY(check_merge_patch(changes));
-    update->merge_into_object(std::move(changes));
-    return {};
-  }
+  if (std::none_of(members.begin(), members.end(), is_operator))
+    return add_merge_patch(std::move(changes), update);
   const auto field = std::find_if_not(members.begin(), members.end(), is_operator);
   if (field != members.end()) {
     return Status::invalid_argument("update: field \"" + field->name +
@@ -81,6 +78,14 @@ Status add_changes(JsonValue changes, JsonUpdate* update) {
 }
 
 }  // namespace
+
+Status add_merge_patch(JsonValue patch, JsonUpdate* update) {
+  if (!patch.is_object())
+    return Status::invalid_argument("a merge patch must be an object; set replaces a whole value");
+  ASHLAR_TRY(check_merge_patch(patch));
+  update->merge(std::move(patch));
+  return {};
+}
 
 Status add_update_text(std::string_view text, JsonUpdate* update) {
   auto parsed = parse_json(text);

@@ -21,5 +21,7 @@ namespace ashlar {
 Result<JsonUpdate> parse_update(std::string_view text);
 // The same, appended to `update`. The caller provides the PatternBudget.
 Status add_update_text(std::string_view text, JsonUpdate* update);
+// kInvalidArgument unless it is an object without operators.
+Status add_merge_patch(JsonValue patch, JsonUpdate* update);
 
 }  // namespace ashlar

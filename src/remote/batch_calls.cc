@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/ttl.h"
 #include "db/write/commit.h"
 #include "remote/calls.h"
 
@@ -45,8 +46,8 @@ Status add_command(const Batch::Write& write, std::vector<Words>* commands) {
 }  // namespace
 
 Status check_ttl(std::chrono::milliseconds ttl) {
-  if (ttl.count() >= 0) return {};
-  return Status::invalid_argument("ttl is negative: " + std::to_string(ttl.count()) + " ms");
+  return ashlar::check_ttl(
+      ttl, static_cast<uint64_t>(rpc::milliseconds_of(std::chrono::system_clock::now())));
 }
 
 Words set_command(const Batch::Write& write) {

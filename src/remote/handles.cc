@@ -53,7 +53,10 @@ class RemoteTransaction final : public rpc::TransactionDelegate,
       : counterpart_(std::move(counterpart)),
         queue_(may_queue ? std::make_shared<WriteQueue>() : nullptr),
         is_read_only_(options.read_only),
-        age_limit_(options.age_limit) {}
+        age_limit_(options.age_limit) {
+    usage.is_read_only = options.read_only;
+    usage.has_immediate_uniqueness = options.immediate_uniqueness;
+  }
 
   Result<Answer> run(const Call& call) override;
   rpc::Scan scan(const Call& call) override;

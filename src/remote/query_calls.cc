@@ -10,6 +10,7 @@
 #include "remote/calls.h"
 #include "remote/paged_cursor.h"
 #include "remote/server_errors.h"
+#include "txn/range_check.h"
 
 namespace ashlar::remote {
 namespace {
@@ -24,7 +25,8 @@ constexpr uint64_t kRowsOfShortScan = 100;
 PagedQuery range_query(const Call& call, std::string_view to, Rows rows) {
   PagedQuery query{
       .words = {"ASH.PREFIX", std::string(call.key)}, .rows = rows, .limit = call.limit};
-  if (call.key.empty() || to != end_of_prefix(call.key)) {
+  // A server would take a wildcard in a prefix for a mistake.
+  if (call.key.empty() || has_wildcard(call.key) || to != end_of_prefix(call.key)) {
     query.words = {"ASH.RANGE", std::string(std::max(call.key, kLeastKey)), std::string(to)};
   }
   if (call.reverse) query.words.emplace_back("REV");

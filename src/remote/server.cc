@@ -78,7 +78,8 @@ class ServerTransaction final : public rpc::Delegate,
     if (call.method == Method::kRollback) return answer_of(link->rollback());
     if (paging_.used != nullptr) report_stopped_scans(*link, paging_.used->unfinished);
     ASHLAR_TRY(link->commit(paging_.used != nullptr ? stop_clauses(paging_.used->stops) : Words()));
-    return answer_of(make_durable(*link, durability_));
+    return answer_of(
+        make_durable(*link, call.write.durability ? call.write.durability : durability_));
   }
 
   rpc::Scan scan(const Call& call) override {

@@ -8,6 +8,7 @@
 #include "api/document_calls.h"
 #include "base/mutants.h"
 #include "db/write/commit.h"
+#include "remote/calls.h"
 #include "remote/process_owned.h"
 
 namespace ashlar::remote {
@@ -35,7 +36,7 @@ std::size_t bytes_of(const Call& call) {
 bool is_valid(const Batch::Write& write) {
   if (write.operation == Batch::Operation::kDeleteRange)
     return check_range(write.key, write.value).ok();
-  return check_key(write.key).ok() && write.ttl.count() >= 0;
+  return check_key(write.key).ok() && check_ttl(write.ttl).ok();
 }
 
 }  // namespace
@@ -102,7 +103,7 @@ void WriteQueue::forget_prefix(std::string_view prefix) {
 
 std::optional<std::string> WriteQueue::apply_locally(const Call& call) const {
   const std::string* const document = find(call.key);
-  if (document == nullptr || call.write.ttl.count() < 0) return std::nullopt;
+  if (document == nullptr || !check_ttl(call.write.ttl).ok()) return std::nullopt;
   const Result<JsonUpdate> changes = parse_changes(*call.update);
   if (!changes.ok()) return std::nullopt;
   Result<std::string> changed = changed_text(call.key, *document, *changes, false);
@@ -110,7 +111,7 @@ std::optional<std::string> WriteQueue::apply_locally(const Call& call) const {
 }
 
 bool WriteQueue::needs_no_answer(const Call& call) const {
-  bool is_sound = call.write.ttl.count() >= 0;
+  bool is_sound = check_ttl(call.write.ttl).ok();
   switch (call.method) {
     case Method::kSet:
     case Method::kDelete:

@@ -7,7 +7,7 @@
 namespace ashlar::rpc {
 namespace {
 
-// The delegate of a Transaction that was moved from.
+// The delegate of a Transaction that was moved from, or of a nested one that has ended.
 class MovedTransaction final : public TransactionDelegate {
  public:
   Result<Answer> run(const Call& call) override {
@@ -17,15 +17,12 @@ class MovedTransaction final : public TransactionDelegate {
   bool is_open() const override { return false; }
 
  private:
-  static Status refusal() { return Status::invalid_argument("the transaction was moved from"); }
+  static Status refusal() {
+    return Status::invalid_argument("the transaction has ended, or was moved from");
+  }
 };
 
 }  // namespace
-
-struct TransactionAccess {
-  static auto& state(auto& transaction) { return transaction.state_; }
-  static auto& delegate(auto& transaction) { return transaction.delegate_; }
-};
 
 Result<Answer> answer_of(Status status) {
   if (!status.ok()) return status;
@@ -55,11 +52,6 @@ TransactionDelegate& delegate_of(const Transaction& transaction) {
 TransactionUsage& usage_of(const Transaction& transaction) {
   const auto& state = TransactionAccess::state(transaction);
   return state != nullptr ? state->usage() : delegate_of(transaction).usage;
-}
-
-std::shared_ptr<TransactionUsage> shared_usage_of(const Transaction& transaction) {
-  if (const auto& state = TransactionAccess::state(transaction)) return {state, &state->usage()};
-  return {TransactionAccess::delegate(transaction), &usage_of(transaction)};
 }
 
 Updated updated_one(const Document& document) {

@@ -142,12 +142,16 @@ class TransactionDelegate : public Delegate {
   TransactionUsage usage;
 };
 
+struct TransactionAccess {
+  static auto& state(auto& transaction) { return transaction.state_; }
+  static auto& delegate(auto& transaction) { return transaction.delegate_; }
+  static uint32_t& depth(Transaction& transaction) { return transaction.depth_; }
+};
+
 Transaction delegating_transaction(std::shared_ptr<TransactionDelegate> delegate);
 // For a transaction without a state. The delegate of one that was moved from refuses all calls.
 [[gnu::cold]] TransactionDelegate& delegate_of(const Transaction& transaction);
 TransactionUsage& usage_of(const Transaction& transaction);
-// As usage_of(), for an object that may outlive the transaction.
-std::shared_ptr<TransactionUsage> shared_usage_of(const Transaction& transaction);
 
 // As TransactionState::change_key(), for calls of a Transaction. `change` must outlive the commit.
 Status change_key(TransactionState& state, std::string_view user_key,

@@ -10,7 +10,6 @@
 #include "ashlar/call_scope.h"
 #include "ashlar/query.h"
 #include "txn/delegate.h"
-#include "txn/usage.h"
 
 namespace ashlar {
 
@@ -57,31 +56,5 @@ class RangeCursor : public DocumentCursor {
 
   Range range_;
 };
-
-// Tells its transaction where it is, for TransactionUsage::note_set().
-template <typename Range>
-class LoopCursor final : public RangeCursor<Range> {
- public:
-  LoopCursor(Range range, std::shared_ptr<TransactionUsage> usage, std::string_view end)
-      : RangeCursor<Range>(std::move(range)),
-        usage_(std::move(usage)),
-        loop_{&this->entry().key, std::string(end)} {
-    usage_->loops.push_back(&loop_);
-  }
-  ~LoopCursor() override { std::erase(usage_->loops, &loop_); }
-
- private:
-  const std::shared_ptr<TransactionUsage> usage_;
-  OpenLoop loop_;
-};
-
-template <typename Range>
-Range watch_loop(Range range, const Transaction& transaction, std::string_view end,
-                 bool may_not_end) {
-  const TransactionUsage& usage = rpc::usage_of(transaction);
-  if (usage.sink == nullptr || !usage.may_write || !may_not_end) return range;
-  return Range(std::make_unique<LoopCursor<Range>>(std::move(range),
-                                                   rpc::shared_usage_of(transaction), end));
-}
 
 }  // namespace ashlar

@@ -12,9 +12,10 @@ UsageSink& sink_in(const std::shared_ptr<void>& sink) {
 
 void report_unread(UsageSink& sink, const Status& failure) {
   best_effort([&] {
-    sink.warn({Warning::Kind::kArgument,
-               "a range ended in an error that was not read (" + failure.to_string() + ")",
-               "check status() after the loop"});
+    const std::string message = "a range ended in an error that was not read (" +
+                                failure.to_string() + "); check status() after the loop";
+    const std::size_t hash = std::hash<std::string>()(message);
+    if (sink.last_error.exchange(hash) != hash) log_loss(sink.logger, message.c_str());
   });
 }
 

@@ -14,8 +14,8 @@ struct range_internal::Access {
   static void attach(Handle* range, std::shared_ptr<void> sink);
 };
 
-// `sink` is null, or a UsageSink that may keep the database open. The range holds it, and warns
-// there of an error that nobody has read. Return the result directly: a further move allocates.
+// `sink` is null, or a UsageSink that may keep the database open. The range holds it, and logs
+// there an error that nobody has read. Return the result directly: a further move allocates.
 template <typename Range>
 Range hand_out(Range range, std::shared_ptr<void> sink) {
   Range given(std::move(range));

@@ -10,6 +10,8 @@
 #include "base/try.h"
 #include "txn/batch_replay.h"
 #include "txn/delegate.h"
+#include "txn/nesting.h"
+#include "txn/range_check.h"
 #include "txn/range_cursor.h"
 #include "txn/range_handle.h"
 #include "txn/transaction_state.h"
@@ -24,7 +26,10 @@ struct BatchReceiver {
   Status set_until(std::string_view key, std::string_view value, uint64_t expires_at_ms) {
     return state.set_until(StoredKey(key), value, expires_at_ms);
   }
-  Status del(std::string_view key) { return transaction.del(key); }
+  Status del(std::string_view key) {
+    ASHLAR_TRY(check_key(key));
+    return state.del(StoredKey(key));
+  }
   Status del_range(std::string_view from, std::string_view to) {
     return transaction.del_range(from, to);
   }
@@ -70,17 +75,27 @@ std::unique_ptr<Cursor> open_range(const std::shared_ptr<TransactionState>& stat
   return std::make_unique<RecordingCursor>(state, std::move(bounds));
 }
 
-void check_prefix(const Transaction& transaction, std::string_view prefix) {
-  UsageSink* const sink =
-      ends_with_wildcard(prefix) ? rpc::usage_of(transaction).sink.get() : nullptr;
-  if (sink != nullptr) sink->check_pattern(prefix);
+// Runs a check of txn/range_check.h, unless the library has begun the transaction.
+Status check_keys(Transaction& transaction, auto check, auto... arguments) {
+  if (rpc::usage_of(transaction).sink == nullptr) return {};
+  const auto open = [&](auto from, auto to) { return transaction.range(from, to, false, 1); };
+  return check_outermost(open, check, arguments...);
+}
+
+Status check_prefix(Transaction& transaction, std::string_view prefix) {
+  return has_wildcard(prefix) ? check_keys(transaction, check_pattern, prefix) : Status();
 }
 
 template <typename Range>
-Range hand_out_loop(Range range, const Transaction& transaction, std::string_view end,
-                    bool may_not_end) {
-  return hand_out(watch_loop(std::move(range), transaction, end, may_not_end),
-                  rpc::usage_of(transaction).sink);
+Range hand_out_of(const Transaction& transaction, Range range) {
+  return hand_out(std::move(range), rpc::usage_of(transaction).sink);
+}
+
+[[gnu::cold]] Status refuse_growth(std::size_t limit) {
+  return Status::too_large(
+      "the transaction's writes take more than " + std::to_string(limit) +
+      " bytes of memory, an eighth of memory_budget but at most 96 MiB. If a loop adds keys ahead "
+      "of itself, read its range into a list first");
 }
 
 }  // namespace
@@ -92,6 +107,7 @@ Transaction& Transaction::operator=(Transaction&& other) noexcept {
   Transaction replaced(std::move(other));
   state_.swap(replaced.state_);
   delegate_.swap(replaced.delegate_);
+  std::swap(depth_, replaced.depth_);
   return *this;
 }
 
@@ -100,8 +116,23 @@ Transaction::~Transaction() {
   if (state_ != nullptr || delegate_ != nullptr) rollback();
 }
 
+// What could never commit ends here, before a loop that feeds itself has filled the memory.
+Status Transaction::admit_write() const {
+  const TransactionUsage& usage = state_ != nullptr ? state_->usage() : rpc::usage_of(*this);
+  if (usage.depth > 0 && usage.is_read_only) [[unlikely]]
+    return Status::invalid_argument("the transaction is read-only");
+  if (state_ == nullptr || !state_->is_open()) return {};
+  const std::size_t limit = state_->commit_limit();
+  const bool fits = state_->held_bytes() <= limit || state_->commit_bytes() <= limit;
+  return fits ? Status() : refuse_growth(limit);
+}
+
+void Transaction::require_durability(std::optional<Durability> durability) {
+  if (durability == Durability::kDisk && is_open()) rpc::usage_of(*this).needs_disk = true;
+}
+
 Status Transaction::set(Text key, Text value, std::chrono::milliseconds ttl) {
-  rpc::usage_of(*this).note_write(key, true);
+  ASHLAR_TRY(admit_write());
   if (state_ == nullptr) {
     return rpc::delegate_of(*this).perform(
         {.method = Method::kSet, .key = key, .value = value, .write = {.ttl = ttl}});
@@ -125,8 +156,9 @@ Result<std::string> Transaction::get(Text key) {
 }
 
 Status Transaction::del(Text key) {
-  check_prefix(*this, key);
-  rpc::usage_of(*this).note_write(key);
+  if (ends_with_wildcard(key)) [[unlikely]]
+    ASHLAR_TRY(check_keys(*this, check_deleted_pattern, std::string_view(key)));
+  ASHLAR_TRY(admit_write());
   if (state_ == nullptr) {
     return rpc::delegate_of(*this).perform({.method = Method::kDelete, .key = key});
   }
@@ -162,12 +194,7 @@ Result<bool> Transaction::exists(Text key) {
 }
 
 Status Transaction::write(const Batch& batch, std::chrono::milliseconds ttl) {
-  if (TransactionUsage& usage = rpc::usage_of(*this); usage.sink != nullptr) {
-    batch.for_each_write([&](const Batch::Write& each) {
-      usage.note_write(each.key, each.operation == Batch::Operation::kSet);
-      if (each.operation == Batch::Operation::kDelete) check_prefix(*this, each.key);
-    });
-  }
+  ASHLAR_TRY(admit_write());
   if (state_ == nullptr) {
     return rpc::delegate_of(*this).perform(
         {.method = Method::kWrite, .batch = &batch, .write = {.ttl = ttl}});
@@ -184,6 +211,7 @@ Status Transaction::del_range(Text from, Text to) {
     batch.del_range(from, to);
     return write(batch);
   }
+  ASHLAR_TRY(admit_write());
   ASHLAR_TRY(check_range(from, to));
   return state_->all_or_nothing([&]() -> Status {
     for (const StoredRange& part : state_->engine().deleted_parts(from, to)) {
@@ -198,31 +226,36 @@ Status Transaction::del_range(Text from, Text to) {
 EntryRange Transaction::range(Text from, Text to, Flag reverse, uint64_t limit) {
   const rpc::Call call{
       .method = Method::kRange, .key = from, .value = to, .reverse = reverse, .limit = limit};
-  return hand_out_loop(
-      state_ == nullptr ? rpc::delegate_of(*this).open<EntryRange>(call)
-                        : EntryRange(open_range(
-                              state_, {std::string(from), std::string(to), reverse, limit, true})),
-      *this, to, !reverse && limit == UINT64_MAX);
+  if (call.reverse && is_high_to_low(from, to)) [[unlikely]] {
+    if (Status refusal = check_keys(*this, check_reverse_bounds, call.key, call.value);
+        !refusal.ok())
+      return hand_out_of(*this, EntryRange(std::move(refusal)));
+  }
+  return hand_out_of(*this, state_ == nullptr
+                                ? rpc::delegate_of(*this).open<EntryRange>(call)
+                                : EntryRange(open_range(state_, {std::string(from), std::string(to),
+                                                                 reverse, limit, true})));
 }
 
 EntryRange Transaction::prefix(Text prefix, Flag reverse, uint64_t limit) {
-  check_prefix(*this, prefix);
+  if (Status refusal = check_prefix(*this, prefix); !refusal.ok())
+    return hand_out_of(*this, EntryRange(std::move(refusal)));
   return range(prefix, end_of_prefix(prefix), reverse, limit);
 }
 
 KeyRange Transaction::keys(Text prefix, Flag reverse, uint64_t limit) {
-  check_prefix(*this, prefix);
+  if (Status refusal = check_prefix(*this, prefix); !refusal.ok())
+    return hand_out_of(*this, KeyRange(std::move(refusal)));
   const rpc::Call call{.method = Method::kKeys, .key = prefix, .reverse = reverse, .limit = limit};
-  const std::string end = end_of_prefix(prefix);
-  return hand_out_loop(
-      state_ == nullptr
-          ? rpc::delegate_of(*this).open<KeyRange>(call)
-          : KeyRange(open_range(state_, {std::string(prefix), end, reverse, limit, true, true})),
-      *this, end, !reverse && limit == UINT64_MAX);
+  return hand_out_of(
+      *this, state_ == nullptr
+                 ? rpc::delegate_of(*this).open<KeyRange>(call)
+                 : KeyRange(open_range(state_, {std::string(prefix), end_of_prefix(prefix), reverse,
+                                                limit, true, true})));
 }
 
 Result<uint64_t> Transaction::count(Text prefix) {
-  check_prefix(*this, prefix);
+  ASHLAR_TRY(check_prefix(*this, prefix));
   return count_range(prefix, end_of_prefix(prefix));
 }
 
@@ -240,7 +273,7 @@ Result<uint64_t> Transaction::count_range(Text from, Text to) {
 }
 
 Result<int64_t> Transaction::increment(Text key, Integer delta, std::chrono::milliseconds ttl) {
-  rpc::usage_of(*this).note_write(key);
+  ASHLAR_TRY(admit_write());
   if (state_ == nullptr) {
     return rpc::delegate_of(*this).ask<int64_t>(
         {.method = Method::kIncrement, .key = key, .number = delta, .write = {.ttl = ttl}});
@@ -264,9 +297,7 @@ Result<int64_t> Transaction::increment(Text key, Integer delta, std::chrono::mil
 Result<bool> Transaction::compare_and_set(Text key, OptionalText expected, OptionalText desired,
                                           std::chrono::milliseconds ttl) {
   if (state_ == nullptr) {
-    TransactionUsage& usage = rpc::usage_of(*this);
-    usage.note_write(key, desired.has_value());
-    if (expected && usage.sink != nullptr && ends_with_wildcard(key)) usage.sink->note_literal(key);
+    ASHLAR_TRY(admit_write());
     return rpc::delegate_of(*this).ask<bool>({.method = Method::kCompareAndSet,
                                               .key = key,
                                               .expected = expected,
@@ -302,7 +333,7 @@ Result<std::optional<uint64_t>> Transaction::expires_at_ms(Text key) {
 }
 
 Status Transaction::persist(Text key) {
-  rpc::usage_of(*this).note_write(key);
+  ASHLAR_TRY(admit_write());
   if (state_ == nullptr) {
     return rpc::delegate_of(*this).perform({.method = Method::kPersist, .key = key});
   }
@@ -315,7 +346,7 @@ Status Transaction::persist(Text key) {
 }
 
 Status Transaction::expire(Text key, std::chrono::system_clock::time_point at) {
-  rpc::usage_of(*this).note_write(key);
+  ASHLAR_TRY(admit_write());
   if (state_ == nullptr) {
     return rpc::delegate_of(*this).perform(
         {.method = Method::kExpire, .key = key, .number = rpc::milliseconds_of(at)});
@@ -349,11 +380,22 @@ Status Transaction::confirm_writes() {
   return rpc::delegate_of(*this).perform({.method = Method::kConfirm});
 }
 Status Transaction::commit() {
-  Status done = state_ != nullptr ? state_->commit()
-                                  : rpc::delegate_of(*this).perform({.method = Method::kCommit});
+  if (depth_ > 0 && is_open()) {
+    end_nested(*this, true);
+    return {};
+  }
+  const TransactionUsage& usage = rpc::usage_of(*this);
+  if (!usage.failure.ok()) [[unlikely]] {
+    rollback();
+    return usage.failure;
+  }
+  const WriteOptions raised{usage.needs_disk ? std::optional(Durability::kDisk) : std::nullopt};
+  Status done = state_ != nullptr
+                    ? state_->commit()
+                    : rpc::delegate_of(*this).perform({.method = Method::kCommit, .write = raised});
   if (!is_open()) rpc::usage_of(*this).release_database();
   // A gateway has no filtered ranges [TXN-8], so repeating may never help.
-  if (done.is(StatusCode::kConflict) && state_ == nullptr && rpc::usage_of(*this).has_bulk_change) {
+  if (done.is(StatusCode::kConflict) && state_ == nullptr && usage.has_bulk_change) {
     return {done.code(), done.subcode(),
             std::string(done.message()) +
                 ". If its update_where or delete_where keeps conflicting, add an index, or use "
@@ -362,6 +404,7 @@ Status Transaction::commit() {
   return done;
 }
 void Transaction::rollback() {
+  if (depth_ > 0 && is_open()) return end_nested(*this, false);
   if (state_ != nullptr) {
     state_->rollback();
   } else {

@@ -36,6 +36,8 @@ namespace {
 TransactionState::TransactionState(Engine& engine, const TransactionOptions& options,
                                    const WriteCompanionSource* source)
     : engine_(engine), options_(options), source_(source) {
+  usage_.is_read_only = options.read_only;
+  usage_.has_immediate_uniqueness = options.immediate_uniqueness;
   hold_.owner = &options_.owner;
   engine_.hold_newest(lifetime_ns(), &hold_);
   snapshot_.emplace(hold_.sequence, nullptr);
@@ -392,7 +394,9 @@ Status TransactionState::commit_to(CommitRelay* relay) {
     is_committing_ = true;
     if (status.ok()) {
       status = relay != nullptr ? relay->commit(this, &commit)
-                                : engine_.write_through(this, &commit, options_.durability);
+                                : engine_.write_through(
+                                      this, &commit,
+                                      usage_.needs_disk ? Durability::kDisk : options_.durability);
     }
     if (status.is(StatusCode::kConflict)) engine_.count_conflict();
   }

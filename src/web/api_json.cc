@@ -13,8 +13,6 @@
 #include "document/utf8.h"
 #include "filter/filter_limits.h"
 #include "filter/path_text.h"
-#include "query/argument_warnings.h"
-#include "query/suspicions.h"
 #include "resp/numbers.h"
 
 namespace ashlar::web {
@@ -127,7 +125,7 @@ Result<Credentials> parse_login(std::string_view body) {
   return Credentials{names_user ? user->as_text() : "default", password->as_text()};
 }
 
-Result<std::string> filter_problem_json(std::string_view body, const Sample& sample) {
+Result<std::string> filter_problem_json(std::string_view body) {
   ASHLAR_TRY_ASSIGN(const JsonValue request, parse_body(body));
   const JsonValue* const filter = request.find("filter");
   if (filter == nullptr || !filter->is_string())
@@ -136,31 +134,16 @@ Result<std::string> filter_problem_json(std::string_view body, const Sample& sam
       filter->as_text().empty() ? Status() : parse_limited_filter(filter->as_text()).status();
   JsonObject response;
   response.raw("problem", parsed.ok() ? "null" : json_quoted(utf8_or_printable(parsed.message())));
-  const auto text_of = [&](std::string_view name) {
-    const JsonValue* const text = request.find(name);
-    return text != nullptr && text->is_string() ? std::optional(text->as_text()) : std::nullopt;
-  };
-  JsonValue::Array warnings;
   for (const std::string_view list : {"sort", "fields"}) {
+    const JsonValue* const text = request.find(list);
+    if (text == nullptr || !text->is_string()) continue;
     JsonValue::Array fields;
-    for (const auto& [path, descending] : read_field_list(text_of(list).value_or(""))) {
+    for (const auto& [path, descending] : read_field_list(text->as_text())) {
       fields.push_back(JsonValue::array(
           {JsonValue::string(path), JsonValue::string(descending ? "DESC" : "ASC")}));
-      std::optional<Warning> warning = check_field_name(path, list == "sort", Dialect::kWords);
-      if (!warning) continue;
-      std::ranges::replace(warning->advice, '\'', '"');  // the console's style
-      warnings.push_back(JsonValue::string(warning->text()));
     }
-    if (text_of(list)) response.raw(list, to_json(JsonValue::array(std::move(fields))));
+    response.raw(list, to_json(JsonValue::array(std::move(fields))));
   }
-  if (const auto prefix = text_of("prefix"); prefix && sample) {
-    const std::vector<JsonValue> documents = sample(*prefix);
-    for (const Suspicion& each : suspicions_of(*prefix, filter->as_text())) {
-      if (each.judge(documents) == Suspicion::Verdict::kMistake)
-        warnings.push_back(JsonValue::string(each.warning.text()));
-    }
-  }
-  if (!warnings.empty()) response.raw("warnings", to_json(JsonValue::array(std::move(warnings))));
   return response.finish() + "\n";
 }
 

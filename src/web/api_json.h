@@ -29,9 +29,7 @@ struct Credentials {
 Result<Credentials> parse_login(std::string_view body);
 
 // The response to POST /api/filter. A filter that does not parse is no failure.
-// `sample` returns the first values with a prefix.
-using Sample = std::function<std::vector<JsonValue>(const std::string& prefix)>;
-Result<std::string> filter_problem_json(std::string_view body, const Sample& sample = {});
+Result<std::string> filter_problem_json(std::string_view body);
 Result<std::vector<CommandLine>> parse_commands(std::string_view body);
 
 // {"replies": […]}. Fails with replies_too_large().

@@ -8,7 +8,6 @@
 #include "base/json_object.h"
 #include "document/json_text.h"
 #include "document/utf8.h"
-#include "query/suspicions.h"
 #include "web/assets.h"
 #include "web/metrics.h"
 #include "web/session_field.h"
@@ -79,24 +78,8 @@ HttpResponse not_serving_response(const ServerPhase::Lease& lease) {
   return response;
 }
 
-HttpResponse check_filter(const Exchange& exchange, UserLink& link) {
-  const auto sample = [&](const std::string& prefix) {
-    const CommandLine command[] = {{"ASH.PREFIX", prefix, "LIMIT", std::to_string(kSampledValues)}};
-    const std::vector<client::Reply> replies =
-        link.run(command).value_or(std::vector<client::Reply>(1));
-    std::vector<JsonValue> documents;
-    std::size_t bytes = 0;
-    for (std::size_t at = 1; replies[0].items.size() == 2 && at < replies[0].items[1].items.size();
-         at += 2) {
-      const std::string& value = replies[0].items[1].items[at].text;
-      bytes += value.size();
-      if (bytes > kSampledBytes) break;
-      if (auto document = parse_json(value); document.ok())
-        documents.push_back(*std::move(document));
-    }
-    return documents;
-  };
-  Result<std::string> text = filter_problem_json(exchange.request.body, sample);
+HttpResponse check_filter(const Exchange& exchange, UserLink& /*link*/) {
+  Result<std::string> text = filter_problem_json(exchange.request.body);
   return text.ok() ? HttpResponse::json(std::move(*text)) : bad_body_response(text.status());
 }
 

@@ -96,7 +96,7 @@ static void queries_count_group_and_change_documents(ashlar_db* db) {
   CHECK(count == 2);
   OK(ashlar_distinct(db, NULL, BYTES("u"), "city", NULL, NULL, &cursor));
   EQUALS("=\"Bern\" =\"Oslo\"", drain(cursor));
-  OK(ashlar_delete_where(db, BYTES("u"), "", NULL, NULL));
+  OK(ashlar_delete_where(db, BYTES("u"), "{}", NULL, NULL));
   EQUALS("", contents(db));
   OK(ashlar_count_where(db, snapshot, BYTES("u"), "city = \"Rome\"", NULL, &count));
   CHECK(count == 2);
@@ -114,7 +114,7 @@ static void queries_run_in_a_transaction(ashlar_db* db) {
   OK(ashlar_txn_begin(db, NULL, &txn));
   OK(ashlar_txn_delete_where(txn, BYTES("u"), "age < 26", NULL, &count));
   CHECK(count == 1);
-  OK(ashlar_txn_update_where(txn, BYTES("u"), "", "{\"$inc\":{\"age\":1}}", NULL, NULL));
+  OK(ashlar_txn_update_where(txn, BYTES("u"), "{}", "{\"$inc\":{\"age\":1}}", NULL, NULL));
   OK(ashlar_txn_count_where(txn, BYTES("u"), "age = 31", NULL, &count));
   CHECK(count == 1);
   OK(ashlar_txn_find(txn, BYTES("u"), NULL, &(ashlar_query_options){.keys_only = true}, &cursor));
@@ -191,12 +191,12 @@ static void a_change_in_batches_resumes(ashlar_db* db) {
     OK(ashlar_set(db, key, (size_t)sprintf(key, "u%d", i), BYTES("{}"), NULL));
   }
   RETURNS(ASHLAR_ABORTED,
-          ashlar_update_where_in_batches(db, BYTES("u"), "", update, &options, &count));
+          ashlar_update_where_in_batches(db, BYTES("u"), "{}", update, &options, &count));
   OK(ashlar_batch_jobs(db, &json));
   CHECK(strstr(take(json), "\"finished\":false") != NULL);
   options.progress = NULL;
   for (int i = 0; i < 2; ++i) {
-    OK(ashlar_update_where_in_batches(db, BYTES("u"), "", update, &options, &count));
+    OK(ashlar_update_where_in_batches(db, BYTES("u"), "{}", update, &options, &count));
     CHECK(count == 1000);
   }
   OK(ashlar_remove_batch_job(db, "once"));

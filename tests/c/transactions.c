@@ -83,10 +83,14 @@ struct attempts {
   int count;
 };
 
+static ashlar_status add_ten(void* db) {
+  return ashlar_increment(db, BYTES("n"), 10, NULL, NULL);
+}
+
 static ashlar_status conflict_twice(void* context, ashlar_txn* txn) {
   struct attempts* attempts = context;
   OK(ashlar_txn_increment(txn, BYTES("n"), 1, 0, NULL));
-  if (++attempts->count <= 2) OK(ashlar_increment(attempts->db, BYTES("n"), 10, NULL, NULL));
+  if (++attempts->count <= 2) OK(ashlar_outside(attempts->db, add_ten, attempts->db));
   return ASHLAR_OK;
 }
 
@@ -129,32 +133,33 @@ static void threads_share_a_database_but_not_error_messages(ashlar_db* db) {
   EQUALS("name is NULL", ashlar_error_message());
 }
 
-static void count_bypass_warnings(void* count, int level, const char* message, size_t size) {
-  static const char start[] = "a transaction was committed unused";
-  if (size < strlen(start) || memcmp(message, BYTES(start)) != 0) return;
-  CHECK(level == ASHLAR_LOG_WARNING);
-  ++*(int*)count;
+static ashlar_status write_attempt(void* db) {
+  return ashlar_set(db, BYTES("attempt"), BYTES("1"), NULL);
 }
 
-static void writing_past_an_unused_transaction_warns(ashlar_db* other) {
-  int warnings = 0;
-  const ashlar_options options = {
-      .memory_budget = 16 << 20, .log = count_bypass_warnings, .log_context = &warnings};
-  ashlar_db* db;
-  OK(ashlar_open("logged", &options, &db));
-  for (int is_same = 0; is_same <= 1; ++is_same) {
-    ashlar_txn* txn;
-    OK(ashlar_txn_begin(db, NULL, &txn));
-    OK(ashlar_set(is_same ? db : other, BYTES("k"), BYTES("v"), NULL));
-    OK(ashlar_txn_commit(txn));
-    ashlar_txn_free(txn);
-    CHECK(warnings == is_same);
-  }
-  OK(ashlar_close(db));
+static ashlar_status write_and_fail(void* db, ashlar_txn* txn) {
+  OK(ashlar_txn_set(txn, BYTES("credit"), BYTES("1"), 0));
+  OK(ashlar_set(db, BYTES("debit"), BYTES("1"), NULL));
+  OK(ashlar_outside(db, write_attempt, db));
+  return ASHLAR_ABORTED;
+}
+
+static ashlar_status nest(void* db, ashlar_txn* txn) {
+  RETURNS(ASHLAR_ABORTED, ashlar_transact(db, NULL, write_and_fail, db));
+  OK(ashlar_transact(db, NULL, count_once, NULL));
+  return count_once(NULL, txn);
+}
+
+static void calls_on_the_database_join_a_transaction(ashlar_db* db) {
+  RETURNS(ASHLAR_ABORTED, ashlar_transact(db, NULL, write_and_fail, db));
+  EQUALS("attempt=1", contents(db));
+  OK(ashlar_transact(db, NULL, nest, db));
+  EQUALS("attempt=1 n=2", contents(db));
+  INVALID(ashlar_outside(db, NULL, NULL));
 }
 
 void run_transaction_tests(void) {
-  RUN(writing_past_an_unused_transaction_warns);
+  RUN(calls_on_the_database_join_a_transaction);
   RUN(a_transaction_sees_its_own_writes);
   RUN(savepoints_undo_writes);
   RUN(options_decide_what_commits);

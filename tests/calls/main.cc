@@ -18,7 +18,6 @@ int main(int argc, char** argv) try {
   for (std::string line; std::getline(std::cin, line);) {
     const Json parsed = Json::parse(line);
     const calls::Case given{parsed.at("call"), parsed.at("arguments")};
-    WarningScope scope(Dialect::kCpp);
     Json outcome;
     try {
       const auto result = language == "c" ? run_in_c(target, how, given)
@@ -29,8 +28,6 @@ int main(int argc, char** argv) try {
     } catch (const calls::Failed& failed) {
       outcome = {{"error", failed.code}, {"index", failed.index}};
     }
-    outcome["warnings"] = Json::array();
-    for (const Warning& warning : scope.warnings()) outcome["warnings"].push_back(warning.text());
     std::cout << outcome << "\n";
   }
   return 0;

@@ -62,8 +62,8 @@ void expect_refusals(Database& db) {
   is_refused(db.del("user:1"));
   is_refused(db.del_range("user:1", "user:2"));
   is_refused(db.expire("user:1", std::chrono::system_clock::now() + std::chrono::hours(1)));
-  is_refused(db.update_where("user:", "", R"({"name":"Eve"})"));
-  is_refused(db.delete_where("user:", ""));
+  is_refused(db.update_where("user:", "{}", R"({"name":"Eve"})"));
+  is_refused(db.delete_where("user:", "{}"));
   is_refused(db.transact([](ashlar::Transaction& tx) { return tx.set("user:1", "text"); }));
   is_refused(db.create_index("new", by_name("new:")));
   is_refused(db.rebuild_index("users"));

@@ -61,15 +61,12 @@ def test_a_job_survives_signals(ashlar):
     assert ashlar("count", "user:", "where", "n = 1").out == f"{USERS}\n"
 
 
-def test_an_export_of_its_prefix_carries_an_unfinished_job(ashlar):
+def test_an_export_carries_an_unfinished_job(ashlar):
     import_users(ashlar, count=1000)
     ashlar("set", "user:500", '{"n": "text"}')
     assert "key 'user:500'" in ashlar(*ADD, code=2).err
     ashlar("export", "all.jsonl")
-    assert "ashlar:job:" not in (ashlar.folder / "all.jsonl").read_text()
-    ashlar("export", "jobs.jsonl", "--prefix", "ashlar:job:")
-    for file in "all.jsonl", "jobs.jsonl":
-        ashlar.run("copy", "import", file)
+    ashlar.run("copy", "import", "all.jsonl")
     ashlar.run("copy", "set", "user:500", "{}")
     resumed = ashlar.run("copy", *ADD)
     assert resumed.out == "1000 updated\n" and "in an earlier run" in resumed.err

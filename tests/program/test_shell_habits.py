@@ -131,37 +131,32 @@ def test_what_is_unknown_gets_a_suggestion(ashlar, words, meant):
 
 def test_hints_change_neither_output_nor_exit_code(people):
     for line, code, output, hint in [
-        ("keys u:*", 1, "", "keys u:\n"),
-        ("keys *", 1, "", 'keys ""\n'),
-        ("prefix u:%", 1, "", "prefix u:\n"),
         ("count ^u:.*", 0, "0\n", "count u:\n"),
-        ("find u:* where age > 1", 1, "", "find u:\n"),
-        ("group u:* by age", 1, "", "group u:\n"),
-        ("distinct u:* age", 1, "", "distinct u:\n"),
-        ("group u:*", 0, '{"count":0}\n', "group u:\n"),
-        ('group where name contains "s"', 0, '{"count":0}\n', "name matches /s/\n"),
         ("get u:*", 1, "", "keys u:\n"),
-        ("del u:*", 0, "0 deleted\n", "keys u:\n"),
-        ('db.keys("u:*")', 0, "", "keys u:\n"),
-        ("find age>40", 1, "", "find where age>40\n"),
-        ('find "age > 40"', 1, "", "find where age > 40\n"),
+        ("find age>40", 2, "", "find where age>40\n"),
+        ('find "age > 40"', 2, "", "find where age > 40\n"),
         ('count {"age":42}', 0, "0\n", 'count where {"age":42}\n'),
         ('keys "age > 40"', 1, "", "find where age > 40\n"),
         ("find age > 40 limit 1", 2, "", "find where age > 40 limit 1\n"),
         ('find u: {"age": 42}', 2, "", 'find u: where {"age": 42}\n'),
         ("update u: age > 40 set a = 1", 2, "", "update u: where age > 40 set a = 1\n"),
-        ('find u: where name contains "ls"', 1, "", "name matches /ls/\n"),
-        ('count where age > 1 and name contains "a.b"', 0, "0\n", "name matches /a\\.b/\n"),
-        ('delete u: where any cars (make contains "F")', 1, "0 deleted\n", "make matches /F/\n"),
-        ('find u: where age = "42"', 1, "", "write 42\n"),
-        ("find u: where zip = 10115", 1, "", 'write "10115"\n'),
         ("range u:1 u:1", 1, "", "--inclusive"),
         ("range u:9 u:10", 1, "", "sorts after"),
     ]:
         done = people(stdin=line, code=code)
         assert done.out == output and "hint: " in done.err and hint in done.err, line
-    assert "hint: " in people("find", '{"age":42}', code=1).err
+    assert "hint: " in people("find", '{"age":42}', code=2).err
     assert "hint: " in people("find", "age > 40", code=2).err
+
+
+@pytest.mark.parametrize("line", [
+    "keys u:*", "keys *", "prefix u:%", "count u:*", "find u:* where age > 1", "group u:* by age",
+    "distinct u:* age", "del u:1 u:*", "delete u:*", 'db.keys("u:*")', "index create i on u:* fields age"])
+def test_a_pattern_is_refused(people, line):
+    before = people("keys").out
+    done = people(stdin=line, code=2)
+    assert done.out == "" and "without wildcards" in done.err
+    assert people("keys").out == before
 
 
 def test_an_honest_nothing_gets_no_hint(people):

@@ -82,7 +82,7 @@ def hold_prefix_in_doubt(cluster, home, other):
     """Locks "doc:", prepares "in doubt" and decides "decided", until the network is muted."""
     client = cluster.leader_of(other).gateway()
     send(client, ["SET", f"doc:{{{other}}}", "{}"], ["MULTI"], ["SET", home, "decided"],
-         ["ASH.UPDATE", "doc:", "", '{"state": "in doubt"}'])
+         ["ASH.UPDATE", "doc:", "{}", '{"state": "in doubt"}'])
     client.send("EXEC")
     wait_until(lambda: cluster.network.muted)
 
@@ -98,7 +98,7 @@ def use_in_every_way(cluster, node, tag):
                                 ["EXEC"]]) == ["OK", b"-2", "OK", "QUEUED", [3]]
         assert client.pipeline([["ASH.BEGIN", "DEFERRED"], ["GET", first], ["INCR", second],
                                 ["ASH.COMMIT"]]) == ["OK", b"-2", 4, "OK"]
-        assert client("ASH.UPDATE", document, "", '{"n": 1}') == 1
+        assert client("ASH.UPDATE", document, "{}", '{"n": 1}') == 1
         assert client("ASH.COUNT", document, "n = 1") == 1
         assert client("ASH.PREFIX", second)[1] == [second.encode(), b"4"]
 

@@ -75,7 +75,7 @@ def test_a_slow_call_is_not_taken_for_a_dropped_one(cluster, client):
     with pytest.raises(TimeoutError):  # once the script has the shard's writer
         probe = leader.connect(timeout=1)
         wait_until(lambda: probe("DEL", "{slow}absent"))
-    assert caller.call("ASH.UPDATE", "{slow}", "", '{"n": 1}') == 1
+    assert caller.call("ASH.UPDATE", "{slow}", "{}", '{"n": 1}') == 1
     assert time.monotonic() - began > 7
 
 

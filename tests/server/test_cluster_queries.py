@@ -189,8 +189,8 @@ def test_errors_equal_those_of_one_server(twins):
                     ("ASH.FIND", "user:", "", "SORTBY", "a", "COLLATION", "!"),
                     ("ASH.COUNT", "user:", "", "PLAN", "index none"), ("ASH.DISTINCT", "user:"),
                     ("ASH.GROUP", "user:", "", "BY", "a", "BY", "a"), ("ASH.DELETE", "user:"),
-                    ("ASH.UPDATE", "user:", "", "{"), ("ASH.DELETE", "user:", "(", "LIMIT", 1),
-                    ("ASH.UPDATE", "user:", "", "{}", "UPSERT", "KEY", "other"),
+                    ("ASH.UPDATE", "user:", "{}", "{"), ("ASH.DELETE", "user:", "(", "LIMIT", 1),
+                    ("ASH.UPDATE", "user:", "{}", "{}", "UPSERT", "KEY", "other"),
                     ("ASH.INDEX", "CREATE", "bad"), ("ASH.INDEX", "CREATE", "", "FIELD", "a"),
                     ("ASH.INDEX", "CREATE", "bad", "FIELD", "a", "WHERE", "("),
                     ("ASH.INDEX", "CREATE", "bad", "FIELD", "a", "COLLATION", "!"),
@@ -207,13 +207,13 @@ def test_large_values_come_in_pages_and_within_the_allowance(twins):
     twins.same_pages("ASH.PREFIX", "big:")
     twins.same_pages("ASH.FIND", "big:", "", "SORTBY", "n", "SKIP", 9)
     assert "memory" in twins.wide("ASH.PREFIX", "big:", "LIMIT", 16)
-    assert twins.same("ASH.DELETE", "big:", "") == 16
+    assert twins.same("ASH.DELETE", "big:", "{}") == 16
 
 
 def test_updates_and_deletions_equal_those_of_one_server(twins):
     twins.load((f"job:{number}", random_document(twins.rng)) for number in range(40))
     for command in [("ASH.UPDATE", "job:", "age > 20", '{"$inc": {"n": 1}}'),
-                    ("ASH.UPDATE", "job:", "", '{"top": 1}', "SORTBY", "age", "DESC", "LIMIT", 5),
+                    ("ASH.UPDATE", "job:", "{}", '{"top": 1}', "SORTBY", "age", "DESC", "LIMIT", 5),
                     ("ASH.UPDATE", "job:", "age > 20", '{"old": 1}', "UPSERT"),
                     ("ASH.UPDATE", "job:", '_id = "new"', '{"$inc": {"n": 1}}', "UPSERT"),
                     ("ASH.UPDATE", "job:", '_id = "new"', '{"$inc": {"n": 1}}', "UPSERT"),
@@ -221,21 +221,21 @@ def test_updates_and_deletions_equal_those_of_one_server(twins):
                     ("ASH.UPDATE", "job:", "x = 2", "{}", "UPSERT", "KEY", "job:x"),
                     ("ASH.UPDATE", "job:{t}", "_id = 5", "{}", "UPSERT"),
                     ("ASH.DELETE", "job:", "age < 50", "SORTBY", "score", "SKIP", 2, "LIMIT", 7),
-                    ("ASH.DELETE", "job:", "", "SKIP", 30), ("ASH.DELETE", "job:{t}", ""),
+                    ("ASH.DELETE", "job:", "{}", "SKIP", 30), ("ASH.DELETE", "job:{t}", "{}"),
                     ("ASH.DELETE", "job:", 'city = "Rome"')]:
         twins.same(*command)
         for key in twins.same("ASH.PREFIX", "job:")[1][-6::2]:
             twins.same("GET", key)
-    twins.same("ASH.DELETE", "job:", "")
+    twins.same("ASH.DELETE", "job:", "{}")
 
 
 def test_a_change_that_fails_on_one_shard_says_that_others_made_it(twins):
     for number in range(20):
         twins.client("SET", f"mixed:{number}", '{"n": "text"}' if number == 0 else '{"n": 1}')
-    reply = twins.wide("ASH.UPDATE", "mixed:", "", '{"$inc": {"n": 1}}')
+    reply = twins.wide("ASH.UPDATE", "mixed:", "{}", '{"$inc": {"n": 1}}')
     changed = twins.wide("ASH.COUNT", "mixed:", "n = 2")
     assert "mixed:0" in reply and reply.startswith("UNCERTAIN" if changed else "ERR")
-    assert twins.wide("ASH.DELETE", "mixed:", "") == 20
+    assert twins.wide("ASH.DELETE", "mixed:", "{}") == 20
 
 
 def test_concurrent_upserts_insert_one_document(twins):
@@ -248,7 +248,7 @@ def test_concurrent_upserts_insert_one_document(twins):
         list(pool.map(upsert, twins.cluster.running()))
     found = twins.wide("ASH.FIND", "hits:", "", "SORTBY", "page")[1][1::2]
     assert list(map(json.loads, found)) == [{"page": page, "n": 3} for page in range(8)]
-    assert twins.wide("ASH.DELETE", "hits:", "") == 8
+    assert twins.wide("ASH.DELETE", "hits:", "{}") == 8
 
 
 def scan_all(client, *options):
@@ -353,7 +353,7 @@ def test_queries_survive_a_split_and_a_failover(twins):
         split = pool.submit(twins.cluster.client(), "ASH.CLUSTER", "SPLIT", 2)
         while not split.done():
             twins.same("ASH.PREFIX", "user:")
-    twins.same("ASH.UPDATE", "user:", "", '{"$inc": {"visits": 1}}')
+    twins.same("ASH.UPDATE", "user:", "{}", '{"$inc": {"visits": 1}}')
     compare_queries(twins, 2)
     check_keys_of_nodes(twins)
     inherited = wait_until(lambda: twins.on_shard(split.result(), "ASH.INDEX", "LIST"))

@@ -304,8 +304,6 @@ def test_queries_show_rows_and_plans_and_use_a_new_index(admin, redis, visit):
     tab.fill("Filter", "age > and")
     tab.click("Run query")
     tab.see("expected a value at line 1, column 7")
-    tab.fill("Sort by", "city, -age")
-    tab.see('Write "age desc"')
     for label, text in (("Key prefix", "user:"), ("Filter", "age > 48"), ("Sort by", "age desc"),
                         ("Rows per page", "10")):
         tab.fill(label, text)

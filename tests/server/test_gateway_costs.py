@@ -99,7 +99,7 @@ def test_a_deferred_transaction_takes_no_cut_and_shows_no_mixed_state(cluster, c
     client("MSET", first, 1, second, 1, "{t}a", "{}")
     cuts = Scrape(cluster.admin)("cluster_cuts_total")
     send(client, ["ASH.BEGIN", "DEFERRED"], ["INCR", first], ["DECR", second],
-         ["ASH.PREFIX", "{t}"], ["ASH.UPDATE", "{t}", "", '{"a": 1}'], ["ASH.COMMIT"])
+         ["ASH.PREFIX", "{t}"], ["ASH.UPDATE", "{t}", "{}", '{"a": 1}'], ["ASH.COMMIT"])
     assert Scrape(cluster.admin)("cluster_cuts_total") == cuts
     for later in ["GET", second], ["GET", f"{{{first}}}near"], ["ASH.PREFIX", "k"]:
         send(client, ["ASH.BEGIN", "DEFERRED"], ["GET", first])

@@ -243,7 +243,7 @@ def test_errors_state_the_usage(client):
     for command in [["ASH.RANGE", "a"], ["ASH.RANGE", "a", "b", "LIMIT", 0, 10], ["ASH.PREFIX"],
                     ["ASH.PREFIX", "a", "SORTBY", "x"], ["ASH.FIND"], ["ASH.FIND", "", "", "LIMIT"],
                     ["ASH.COUNT", "", "", "SKIP", -1], ["ASH.GROUP", "", "", "SUM"],
-                    ["ASH.DISTINCT", "", ""], ["ASH.UPDATE", "", ""], ["ASH.DELETE", ""],
+                    ["ASH.DISTINCT", "", ""], ["ASH.UPDATE", "", "{}"], ["ASH.DELETE", ""],
                     ["ASH.EXPLAIN", "", "", "REV"], ["ASH.INDEX", "CREATE", "i"],
                     ["ASH.INDEX", "DROP"], ["ASH.INDEX", "REBUILD", "i", "UNIQUE"]]:
         assert_error(client(*command), "; usage: " + command[0])
@@ -253,20 +253,20 @@ def test_errors_state_the_usage(client):
         assert_error(client("ASH.PREFIX", "", "REV", "AFTER", token), "token")
     assert_error(client("ASH.FIND", "", "", "AFTER", forward), "token")
     assert_error(client("ASH.FIND", "", "age > and"), "column 7")
-    assert_error(client("ASH.UPDATE", "", "", "{"), "ERR ")
+    assert_error(client("ASH.UPDATE", "", "{}", "{"), "ERR ")
     assert_error(client("ASH.INDEX", "DROP", "none"), "no index")
     client("SELECT", 1)
-    assert_error(client("ASH.DELETE", "", ""), "database 0")
+    assert_error(client("ASH.DELETE", "", "{}"), "database 0")
     assert_error(client("ASH.INDEX", "CREATE", "i", "FIELD", "a"), "database 0")
 
 
 def test_queries_join_multi_scripts_and_transactions(server, client):
     load(client, {"u:1": {"a": 1}})
     assert client.pipeline([
-        ["MULTI"], ["JSON.SET", "u:2", "$", '{"a":"x"}'], ["ASH.UPDATE", "u:", "", '{"b":2}'],
+        ["MULTI"], ["JSON.SET", "u:2", "$", '{"a":"x"}'], ["ASH.UPDATE", "u:", "{}", '{"b":2}'],
         ["ASH.PREFIX", "u:"], ["EXEC"],
     ])[-1] == ["OK", 2, [None, [b"u:1", b'{"a":1,"b":2}', b"u:2", b'{"a":"x","b":2}']]]
-    assert_error(client("ASH.UPDATE", "u:", "", '{"$inc":{"a":1}}'), "u:2")
+    assert_error(client("ASH.UPDATE", "u:", "{}", '{"$inc":{"a":1}}'), "u:2")
     script = "redis.call('ASH.DELETE', 'u:', 'a = 1'); return redis.call('ASH.COUNT', 'u:')"
     assert client("EVAL", script, 0) == 1
 
@@ -308,7 +308,7 @@ def test_pages_follow_a_collation(client):
 
 
 def test_changes_abort_a_watch_and_keep_the_expiry(server, client):
-    for change in [["ASH.UPDATE", "u:", "", '{"b":1}'], ["ASH.DELETE", "u:", ""]]:
+    for change in [["ASH.UPDATE", "u:", "{}", '{"b":1}'], ["ASH.DELETE", "u:", "{}"]]:
         client("SET", "u:1", '{"a":1.50}', "EX", 1000)
         client("WATCH", "u:1")
         assert server.connect()(*change) == 1
@@ -321,13 +321,13 @@ def test_changes_beyond_one_commit_are_refused(start_server):
     client = start_server("--memory", "64M").connect()
     for start in range(0, 200, 20):
         load(client, {f"{n:03}" + "k" * 50000: {"a": 1} for n in range(start, start + 20)})
-    assert_error(client("ASH.UPDATE", "", "", '{"a":2}'), "commit")
-    assert_error(client("ASH.DELETE", "", ""), "commit")
+    assert_error(client("ASH.UPDATE", "", "{}", '{"a":2}'), "commit")
+    assert_error(client("ASH.DELETE", "", "{}"), "commit")
     assert client("ASH.COUNT", "", "a = 1") == 200
-    assert client("ASH.DELETE", "", "", "LIMIT", 100) == 100
+    assert client("ASH.DELETE", "", "{}", "LIMIT", 100) == 100
     # Values of 1 MiB are stored outside the commit.
     load(client, {f"small:{number}": {} for number in range(200)})
-    assert_error(client("ASH.UPDATE", "small:", "", json.dumps({"a": "x" * 2**20})), "memory")
+    assert_error(client("ASH.UPDATE", "small:", "{}", json.dumps({"a": "x" * 2**20})), "memory")
     assert client("ASH.COUNT", "small:", "a exists") == 0
 
 
@@ -379,10 +379,10 @@ def test_index_options(client):
         [["SET", "x", 1], ["JSON.TOGGLE", "u:2", "on"], ["SET", "y", 1]])
     assert_error(refused, "DUPLICATE")
     assert before == after == "OK"
-    assert_error(client("ASH.UPDATE", "u:", "", '{"on":true}'), "DUPLICATE")
+    assert_error(client("ASH.UPDATE", "u:", "{}", '{"on":true}'), "DUPLICATE")
     assert client("ASH.COUNT", "u:", "on = true") == 1
     assert client("ASH.INDEX", "DROP", "mail") == "OK"
-    assert client("ASH.UPDATE", "u:", "", '{"on":true}') == 3
+    assert client("ASH.UPDATE", "u:", "{}", '{"on":true}') == 3
     create_index(client, "later", "FIELD", "on", "NOWAIT")
     wait_until(lambda: indexes(client)["later"]["state"] == b"ready")
     create_index(client, "collated", "PREFIX", "u:", "FIELD", "mail", "COLLATION", "en")

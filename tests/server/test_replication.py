@@ -73,7 +73,7 @@ def test_a_replica_refuses_every_way_to_write(server, client, replica):
     reader = replica.connect()
     for command in [["SET", "k", "w"], ["SET", "k", bytes(2 << 20)], ["DEL", "k"], ["FLUSHALL"],
                     ["GETEX", "k", "EX", 5], ["BLPOP", "list", 0], ["JSON.SET", "j", "$", "1"],
-                    ["ASH.DELETE", "", ""], ["ASH.INDEX", "CREATE", "i", "FIELD", "f"],
+                    ["ASH.DELETE", "", "{}"], ["ASH.INDEX", "CREATE", "i", "FIELD", "f"],
                     ["EVAL", "return redis.call('DEL', 'k')", 0]]:
         assert reader(*command).startswith("READONLY"), command
     queued, executed = reader.pipeline([["MULTI"], ["DEL", "k"], ["EXEC"]])[1:]

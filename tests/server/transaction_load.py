@@ -119,7 +119,7 @@ class Steps:
 
     def update(self):
         number = next(self.load.values)
-        return Step(["ASH.UPDATE", f"{self.load.name}:document:", "",
+        return Step(["ASH.UPDATE", f"{self.load.name}:document:", "{}",
                      json.dumps({"$push": {"numbers": number}})],
                     dict.fromkeys(self.keys("document"), number))
 

@@ -115,17 +115,6 @@ void hint_why_nothing(Session& session, std::string_view command, const Argument
   }
 }
 
-// hint_why_nothing() explains prefixes, since it can tell whether a key has one.
-void show_warnings(Session& session, const std::vector<Warning>& warnings) {
-  for (const Warning& warning : warnings) {
-    if (warning.kind == Warning::Kind::kComparison) {
-      session.hint(warning.text());
-    } else if (warning.kind != Warning::Kind::kKeys) {
-      session.out().note("warning: " + warning.text());
-    }
-  }
-}
-
 void hint_aof_folder(Session& session, const Arguments& arguments) {
   std::error_code ignored;
   if (arguments.size() == 1 && !std::filesystem::is_directory(arguments[0], ignored)) return;

@@ -23,7 +23,4 @@ void hint_missing_where(Session& session, std::string_view command, std::string_
 // For an import of an AOF's folder or of several of its files, which is going to be refused.
 void hint_aof_folder(Session& session, const Arguments& arguments);
 
-// Shows the library's warnings about a statement.
-void show_warnings(Session& session, const std::vector<Warning>& warnings);
-
 }  // namespace ashlar::tools

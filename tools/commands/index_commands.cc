@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "query/argument_warnings.h"
 #include "tools/commands/command.h"
 #include "tools/commands/hints.h"
 #include "tools/commands/index_building.h"
@@ -75,9 +74,6 @@ Outcome create(Session& session, IndexText index, bool in_background) {
   index.options.wait = !in_background;
   // These fail at once, or need no watching.
   const bool at_once = existing || in_background;
-  // The watched call runs on another thread.
-  if (!at_once)
-    show_warnings(session, check_arguments({.index = &index.options}, ashlar::Dialect::kWords));
   const Status status =
       at_once ? db.create_index(index.name, index.options) : watch_building(db, index);
   if (!status.ok()) {

@@ -16,6 +16,7 @@
 #include "tools/format/text.h"
 #include "tools/format/units.h"
 #include "tools/input/words.h"
+#include "txn/range_check.h"
 
 namespace ashlar::tools {
 
@@ -101,6 +102,8 @@ Outcome members(Session& session, const Arguments& arguments) {
 
 Outcome del(Session& session, const Arguments& arguments) {
   const std::set<std::string> keys(arguments.words().begin(), arguments.words().end());
+  const auto open = [&](auto from, auto to) { return session.db().range(from, to, {.limit = 1}); };
+  for (const std::string& key : keys) ASHLAR_TRY(check_outermost(open, check_deleted_pattern, key));
   ASHLAR_TRY_ASSIGN(const uint64_t found, session.backend().del(keys));
   if (found == 0) hint_why_nothing(session, "del", arguments);
   session.out().result(fmt::format("{} deleted", found), fmt::format("{{\"deleted\": {}}}", found));

@@ -233,8 +233,9 @@ Outcome Session::execute(const Command& command, const Result<Arguments>& parsed
   ASHLAR_TRY(check_places(command, arguments));
   ASHLAR_TRY(open(command.access));
   Outcome outcome = command.run(*this, arguments);
+  const bool is_misread_prefix = outcome.status().message().contains("is taken as a key prefix");
   if (outcome.ok() ? !*outcome || prints_without_matches(command.name)
-                   : outcome.status().is(StatusCode::kNotFound)) {
+                   : outcome.status().is(StatusCode::kNotFound) || is_misread_prefix) {
     if (is_open()) hint_why_nothing(*this, command.name, arguments);
   } else if (!outcome.ok() && command.takes_text && arguments.size() > 0) {
     hint_missing_where(*this, command.name, arguments[0]);
@@ -264,7 +265,6 @@ int Session::report(const std::function<Outcome()>& statement, std::string_view 
   const CallScope scope(is_remote() ? nullptr : +[] { return !interrupted(); });
   const bool json = out_.json();
   Outcome outcome = true;
-  WarningScope warnings(ashlar::Dialect::kWords);
   try {
     outcome = statement();
   } catch (const std::bad_alloc&) {
@@ -276,7 +276,6 @@ int Session::report(const std::function<Outcome()>& statement, std::string_view 
   }
   const Status shown = out_.flush();
   if (outcome.ok() && !shown.ok() && !interrupted()) outcome = shown;
-  if (outcome.ok()) show_warnings(*this, warnings.warnings());
   if (!outcome.ok()) out_.failure(without_passwords(name_interrupt(outcome.status())), where);
   for (const std::string& text : std::exchange(hints_, {})) {
     // An error in JSON is for a program, which expects nothing after it.

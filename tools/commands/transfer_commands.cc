@@ -9,6 +9,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/job_keys.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "tools/commands/command.h"
@@ -239,6 +240,8 @@ Result<uint64_t> export_lines(Session& session, std::string_view prefix, OutputF
     return output.write(format_json_line(key, value, expires_at_ms) + "\n");
   };
   ASHLAR_TRY_ASSIGN(uint64_t done, export_entries(db, prefix, write_line, bar));
+  // Without its record, a copy would run a job again from the start.
+  if (prefix.empty()) ASHLAR_TRY(db.for_each_entry(kJobKeyPrefix, write_line));
   // A folder shows the same snapshot: a read-only view never advances, and a writer has no one
   // writing beside it.
   ASHLAR_TRY(export_server_keys(db, prefix, output, [&] {

@@ -7,7 +7,6 @@ const { failure } = require("./arguments");
 const { textOrBuffer } = require("./encodings");
 const { scopeOf, submit } = require("./joining");
 const { USES } = require("./query");
-const { showWarnings } = require("./warnings");
 
 // Format in native/reader.h.
 const SKIP = 0;
@@ -134,7 +133,6 @@ class Cursor {
     const { transaction } = this;
     const chunk = await (transaction ? scopeOf(transaction).track(submit(transaction, read))
       : read());
-    if (this.#query) showWarnings();
     throwIfAborted(this.#signal);
     this.#accept(chunk);
   }

@@ -80,12 +80,10 @@ function prepareInstance(object, name, use, depth) {
   if (tag === "Date" || /^Temporal\.[^D]/.test(tag)) return timeText(object, name, use);
   if (typeof object.toJSON === "function" && tag !== "Temporal.Duration") {
     const form = object.toJSON(String(name));
-    // decimal.js, big.js and bignumber.js have toFixed(); an ID whose text is digits does not.
-    const isStoredAmount = use !== "filter" && typeof object.toFixed === "function";
-    const isBound = use !== "document" && ORDERING_OPERATORS.includes(String(name));
-    if ((isStoredAmount || isBound) && typeof form === "string" && DECIMAL.test(form)) {
+    if (use !== "document" && typeof form === "string" && DECIMAL.test(form) &&
+      ORDERING_OPERATORS.includes(String(name))) {
       throw refusal(use, name, `a ${object.constructor?.name}, whose toJSON() gives text`,
-        'as text, "9.5" is above "20": write JSON.rawJSON(digits), or a string if it is never ordered');
+        'as text, "9.5" is above "20": store and compare numbers, or JSON.rawJSON(digits)');
     }
     return form === object ? { ...form, toJSON: undefined } : prepare(form, name, use, depth);
   }

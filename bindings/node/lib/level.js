@@ -12,7 +12,6 @@ const { kDatabase, scopeOf, submit } = require("./joining");
 const { takingPrefixes } = require("./prefixes");
 const { Query } = require("./query");
 const { READER_CALLS, checkCalls } = require("./signatures");
-const { endsWithWildcard, kCheckWildcard, showWarnings } = require("./warnings");
 
 // The native handle of a database, transaction or snapshot.
 const kHandle = Symbol("handle");
@@ -115,14 +114,7 @@ class Level extends takingPrefixes(AbstractLevel) {
   }
 
   _del(key, options) {
-    const write = () => native.write(sourceOf(this), onDisk(options), key);
-    return endsWithWildcard(key) ? whenOpen(this, write) : submit(this, write); // for warnings
-  }
-
-  [kCheckWildcard](stored, given) {
-    if (this[kDatabase].status !== "open") return;
-    native.checkWildcard(this[kDatabase][kHandle], stored, given);
-    showWarnings();
+    return submit(this, () => native.write(sourceOf(this), onDisk(options), key));
   }
 
   _batch(operations, options) {
@@ -184,9 +176,7 @@ function requireOpen(level) {
 async function whenOpen(level, action) {
   if (level.status === "opening") return level.deferAsync(() => whenOpen(level, action));
   requireOpen(level);
-  const result = await submit(level, action);
-  if (!scopeOf(level)) showWarnings(); // a scope shows its own
-  return result;
+  return submit(level, action);
 }
 
 module.exports = { Level, Snapshot, kHandle, requireOpen, sourceOf, transactionOf, whenOpen };

@@ -55,8 +55,6 @@ interface Commit {
 }
 
 // native/database_calls.cc
-export function takeWarnings(): { kind: number; problem: string; advice: string }[] | undefined;
-export function checkWildcard(source: Handle, stored: string, given: string): void;
 export function checkFolderPath(path: string): string;
 export function create(): Handle;
 export function open(database: Handle, path: string, settings: OpenSettings): Promise<void>;
@@ -71,7 +69,7 @@ export function begin(database: Handle, serializable: boolean, readOnly: boolean
   timeout: number, conflicts: number, isLast: boolean): Handle | Promise<Handle>;
 export function pauseAfter(conflicts: number): number;
 export function end(transaction: Handle, commits: boolean): Promise<void>;
-export function savepoint(transaction: Handle, name: string): Promise<void>;
+export function savepoint(transaction: Handle, name: string, onDisk?: OnDisk): Promise<void>;
 export function confirmWrites(transaction: Handle): Promise<void>;
 export function rollbackTo(transaction: Handle, name: string): Promise<void>;
 export function sync(database: Handle): Promise<void>;
@@ -105,7 +103,7 @@ export function write(source: Handle, onDisk: OnDisk, key: Bytes, value?: Bytes,
 export function writeMany(source: Handle, onDisk: OnDisk,
   writes: (Bytes | number | undefined)[]): Promise<void>;
 export function writeSync(source: Handle, onDisk: OnDisk, key: Bytes, value?: Bytes,
-  ttl?: number): true | undefined;
+  ttl?: number): void;
 export function compareAndSet(source: Handle, onDisk: OnDisk, key: Bytes,
   expected: Bytes | undefined, desired: Bytes | undefined, ttl: number): Promise<boolean>;
 export function getPath(source: Handle, key: Bytes, path: string): Promise<string | undefined>;

@@ -8,7 +8,6 @@ const { invalid, isKey, ttlOf } = require("./arguments");
 const { registerCheckedEncodings, withCheckedEncodings, withoutAlias } = require("./encodings");
 const { kDatabase, scopeOf } = require("./joining");
 const { BATCH_CALLS, SUBLEVEL, checkCalls, checkConstructor, forward } = require("./signatures");
-const { endsWithWildcard, kCheckWildcard } = require("./warnings");
 
 const LAST_CODE_POINT = 0x10ffff;
 const BOUNDS = ["gt", "gte", "lt", "lte"];
@@ -38,9 +37,6 @@ function rangeOf(level, given) {
   const encoding = level.keyEncoding(range.keyEncoding);
   if (!isKey(prefix) || !["utf8", "buffer", "view"].includes(encoding.commonName)) {
     throw invalid("a prefix must be a string or bytes, and needs the keyEncoding utf8, buffer or view");
-  }
-  if (typeof prefix === "string" && endsWithWildcard(prefix)) {
-    (level.db ?? level)[kCheckWildcard](level.prefixKey(prefix, "utf8"), prefix);
   }
   const start = encoding.encode(prefix);
   const end = endOf(start);

@@ -7,7 +7,6 @@
 const { AsyncLocalStorage } = require("node:async_hooks");
 const { setImmediate: nextTurn } = require("node:timers/promises");
 const { failure, invalid } = require("./arguments");
-const { showWarnings } = require("./warnings");
 
 // For the calls that go on after a body has returned, and for a nested body that makes no call.
 const LONGEST_WAIT_MS = 10_000;
@@ -102,9 +101,7 @@ class Scope {
   async track(call, isWrite) {
     this.pending.add(call);
     try {
-      const result = await call;
-      showWarnings();
-      return result;
+      return await call;
     } catch (error) {
       const isOpen = this.transaction.status === "open";
       if (isWrite && isOpen) await nextTurn();

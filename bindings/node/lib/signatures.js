@@ -3,9 +3,8 @@
 "use strict";
 
 const { AbstractLevel, AbstractSnapshot } = require("abstract-level");
-const { invalid, isKey, onDisk, tagOf } = require("./arguments");
+const { invalid, isKey, tagOf } = require("./arguments");
 const { kDatabase, scopeOf } = require("./joining");
-const { warn } = require("./warnings");
 
 const ENTRY = ["keyEncoding", "valueEncoding"];
 const DURABILITY = ["sync", "durability"];
@@ -210,15 +209,11 @@ function checkArguments(level, call, args, [count, names]) {
 }
 
 // Throws if the scope cannot take the call.
-function admit(scope, root, call, kind, options) {
+function admit(scope, root, call, kind) {
   if (kind === "database" && root[kDatabase] === root) {
     throw invalid(`${call}() cannot be part of a transaction; write db.outside().${call}()`);
   }
   scope.admit(call, kind === "write");
-  if (kind !== "read" && onDisk(options)) {
-    warn("a write in a transaction has no durability of its own",
-      "pass it where the transaction begins");
-  }
 }
 
 /**
@@ -247,7 +242,7 @@ function checkCalls({ prototype }, calls = LEVEL_CALLS) {
       let result;
       try {
         checkArguments(level, call, args, signature);
-        if (scope) admit(scope, root, call, kind, signature[1] && args[signature[0] - 1]);
+        if (scope) admit(scope, root, call, kind);
         result = method.apply(this, args);
       } catch (error) {
         if (isSynchronous) throw error;

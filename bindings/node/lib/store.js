@@ -13,7 +13,6 @@ const { parseJson } = require("./json");
 const { Level, requireOpen, sourceOf, transactionOf, whenOpen } = require("./level");
 const { rangeOf } = require("./prefixes");
 const { Query, USES, groupingOf, updateText } = require("./query");
-const { showWarnings } = require("./warnings");
 
 // By CollectionValue::Type in include/ashlar/collection.h: hash, list, set and sorted set.
 const COLLECTIONS = {
@@ -66,8 +65,7 @@ class Store extends Level {
     this.#requireSyncWrites();
     const encodedValue = encodeValue(this, value, options);
     const encodedKey = encodeKey(this, key, options);
-    if (native.writeSync(sourceOf(this), onDisk(options), encodedKey, encodedValue,
-      ttlOf(options?.ttl))) showWarnings();
+    native.writeSync(sourceOf(this), onDisk(options), encodedKey, encodedValue, ttlOf(options?.ttl));
     if (this.listenerCount("write") === 0) return;
     const valueEncoding = this.valueEncoding(options?.valueEncoding);
     this.#emitWrite({ type: "put", key, encodedKey, value, valueEncoding, encodedValue }, options);
@@ -76,7 +74,7 @@ class Store extends Level {
   delSync(key, options) {
     this.#requireSyncWrites();
     const encodedKey = encodeKey(this, key, options);
-    if (native.writeSync(sourceOf(this), onDisk(options), encodedKey)) showWarnings();
+    native.writeSync(sourceOf(this), onDisk(options), encodedKey);
     if (this.listenerCount("write") > 0) this.#emitWrite({ type: "del", key, encodedKey }, options);
   }
 

@@ -42,7 +42,7 @@ class Transaction extends Store {
     super({ implicitSnapshots: false, permanence, additionalMethods: Transaction.#METHODS },
       { keyEncoding: db.keyEncoding(), valueEncoding: db.valueEncoding() });
     this.#parent = parent;
-    this.#settings = parent ? parent.#settings : settings;
+    this.#settings = parent ? parent.#settings.with(2, settings[2]) : settings;
     this.#mayQueue = parent ? parent.#mayQueue : conflicts >= 0 && !isLast;
     if (parent) this.#name = `\0${nestedTransactions++}\0`;
     this[kDatabase] = db;
@@ -83,7 +83,9 @@ class Transaction extends Store {
     await this.open();
     scope.isInBody = true;
     try {
-      if (this.#parent && !scope.isReadOnly) await native.savepoint(this[kHandle], this.#name);
+      if (this.#parent && !scope.isReadOnly) {
+        await native.savepoint(this[kHandle], this.#name, this.#settings[2]);
+      }
       const result = await runInside(scope, () => body(this));
       if (!scope.isEndedByCaller && scope.pending.size > 0) await scope.drain();
       // Closing the database also ends the transaction, and then commit() must fail.

@@ -5,7 +5,6 @@
 #include "addon.h"
 #include "ashlar/path.h"
 #include "ashlar/size.h"
-#include "warnings.h"
 
 namespace ashlar::node {
 namespace {
@@ -21,27 +20,6 @@ napi_value create_store(const Call& call) {
 // (path)
 napi_value check_path(const Call& call) {
   require(check_folder_path(call[0].bytes()));
-  return nullptr;
-}
-
-// () -> [{kind, problem, advice}], or undefined for none
-napi_value take_warnings(const Call& call) {
-  if (kept_warnings().empty()) return nullptr;
-  const Js js = call.js;
-  return js.array(std::exchange(kept_warnings(), {}), [&](const Warning& warning) {
-    return js.object({{"kind", js.count(static_cast<uint64_t>(warning.kind))},
-                      {"problem", js.text(warning.problem)},
-                      {"advice", js.text(warning.advice)}});
-  });
-}
-
-// (source, prefix as it is stored, prefix within its sublevel)
-napi_value check_key(const Call& call) {
-  const std::optional<Warning> warning = check_wildcard(call[2].bytes());
-  if (!warning) return nullptr;
-  WarningScope scope(Dialect::kSigned);
-  const KeyRange none = call.source().database().keys(call[1].bytes(), {.limit = 0});
-  if (none.status().ok() && !scope.warnings().empty()) keep_warnings({*warning});
   return nullptr;
 }
 
@@ -163,6 +141,7 @@ napi_value end_transaction(const Call& call) {
   if (call[1].boolean()) {
     return source.submit(kSlowQueue, [source, reads = source.store->scheduler->pending_reads()] {
       for (const auto& read : reads) read.wait();
+      if (source.needs_disk) source.transaction->require_durability(Durability::kDisk);
       return status_reply(source.transaction->commit());
     });
   }
@@ -179,10 +158,11 @@ napi_value confirm_writes(const Call& call) {
                        [source] { return status_reply(source.transaction->confirm_writes()); });
 }
 
-// (transaction, name)
+// (transaction, name, onDisk)
 template <Status (Transaction::*Function)(std::string_view)>
 napi_value call_with_savepoint(const Call& call) {
   const Source& source = call.source();
+  source.take_durability(call[2]);
   return source.submit(kSlowQueue, [source, name = call[1].bytes()] {
     return status_reply((*source.transaction.*Function)(name));
   });
@@ -262,8 +242,6 @@ napi_value read_statistics(const Call& call) {
 
 std::span<const Export> database_exports() {
   static constexpr Export kExports[] = {
-      {"takeWarnings", take_warnings},
-      {"checkWildcard", check_key},
       {"checkFolderPath", check_path},
       {"create", create_store},
       {"open", open_store},

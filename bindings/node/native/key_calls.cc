@@ -7,7 +7,6 @@
 
 #include "addon.h"
 #include "keys.h"
-#include "warnings.h"
 
 namespace ashlar::node {
 namespace {
@@ -165,24 +164,25 @@ void add_write(const Value& key, const Value& value, const Value& ttl, Write* wr
 }
 
 napi_value submit_write(const Source& source, Write write, const Value& on_disk) {
+  write.durability = source.take_durability(on_disk);
   if (source.transaction) {
     return source.submit(kWriteQueue, [source, batch = std::move(write.batch)] {
       return status_reply(source.transaction->write(batch));
     });
   }
   write.database = &source.database();
-  write.durability = durability_of(on_disk);
   return source.store->scheduler->submit(std::move(write));
 }
 
 // (source, onDisk, key, value, ttl)
 napi_value write_one(const Call& call) {
   const Source& source = call.source();
-  // A shared commit would not check such a key.
-  if (call[4].is_undefined() && !source.transaction && check_wildcard(Bytes(call[2]).view())) {
-    const WriteOptions options{.durability = durability_of(call[1])};
+  // A batch takes its keys literally.
+  if (call[4].is_undefined() && may_be_pattern(Bytes(call[2]).view())) {
+    const WriteOptions options{.durability = source.take_durability(call[1])};
     return source.submit(kWriteQueue, [source, options, key = engine_key(call[2])] {
-      return status_reply(source.database().del(key, options));
+      return status_reply(source.transaction ? source.transaction->del(key)
+                                             : source.database().del(key, options));
     });
   }
   Write write;
@@ -200,15 +200,14 @@ napi_value write_many(const Call& call) {
   return submit_write(call.source(), std::move(write), call[1]);
 }
 
-// (source, onDisk, key, value, ttl) -> true if there are warnings
+// (source, onDisk, key, value, ttl)
 napi_value write_now(const Call& call) {
   const Source& source = call.source();
   source.require_idle();
   if (!source.transaction) source.store->scheduler->finish_reads();
   const Bytes key_bytes(call[2]);
   const std::string_view key = engine_key(key_bytes.view());
-  WriteOptions options{.durability = durability_of(call[1])};
-  WarningScope scope(Dialect::kSigned);
+  WriteOptions options{.durability = source.take_durability(call[1])};
   if (call[4].is_undefined()) {
     require(source.transaction ? source.transaction->del(key)
                                : source.database().del(key, options));
@@ -218,9 +217,7 @@ napi_value write_now(const Call& call) {
     require(source.transaction ? source.transaction->set(key, value.view(), options.ttl)
                                : source.database().set(key, value.view(), options));
   }
-  if (scope.warnings().empty()) return nullptr;
-  keep_warnings(scope.warnings());
-  return call.js.boolean(true);
+  return nullptr;
 }
 
 void delete_each_key(Reader& reader, uint64_t limit, std::optional<Durability> durability) {
@@ -241,9 +238,11 @@ void delete_each_key(Reader& reader, uint64_t limit, std::optional<Durability> d
 // (source, onDisk, from, to, reverse, limit); a limit of -1 means none.
 napi_value clear_range(const Call& call) {
   const Source& source = call.source();
-  return source.submit(kWriteQueue, [source, durability = durability_of(call[1]),
+  return source.submit(kWriteQueue, [source, durability = source.take_durability(call[1]),
                                      bounds = Bounds::of(call[2], call[3]),
                                      reverse = call[4].boolean(), limit = call[5].integer()] {
+    if (bounds.is_pattern())
+      require(source.visit([&](auto& in) { return in.keys(bounds.from).status(); }));
     if (limit < 0 && !source.snapshot) {
       Batch batch;
       bounds.delete_in(&batch);
@@ -260,7 +259,7 @@ napi_value clear_range(const Call& call) {
 // (source, onDisk, key, delta, ttl) -> BigInt
 napi_value increment_value(const Call& call) {
   const Source& source = call.source();
-  const WriteOptions options{durability_of(call[1]), milliseconds(call[4].integer())};
+  const WriteOptions options{source.take_durability(call[1]), milliseconds(call[4].integer())};
   return source.submit(
       kWriteQueue,
       [source, options, key = engine_key(call[2]), delta = call[3].bigint()]() -> Reply {
@@ -278,7 +277,7 @@ napi_value compare_and_set(const Call& call) {
     return value.is_undefined() ? std::nullopt : std::optional(value.bytes());
   };
   const Source& source = call.source();
-  const WriteOptions options{durability_of(call[1]), milliseconds(call[5].integer())};
+  const WriteOptions options{source.take_durability(call[1]), milliseconds(call[5].integer())};
   return source.submit(kWriteQueue, [source, options, key = engine_key(call[2]),
                                      expected = optional(call[3]), desired = optional(call[4])] {
     return boolean_reply(
@@ -301,7 +300,7 @@ napi_value get_path(const Call& call) {
 // (source, onDisk, key, update, upsert, ttl) -> whether there was a document to change
 napi_value update_document(const Call& call) {
   const Source& source = call.source();
-  const WriteOptions options{durability_of(call[1]), milliseconds(call[5].integer())};
+  const WriteOptions options{source.take_durability(call[1]), milliseconds(call[5].integer())};
   Update update;
   update.operators(call[3].bytes()).upsert(call[4].boolean());
   return source.submit(kWriteQueue, [source, options, key = engine_key(call[2]), update] {
@@ -336,7 +335,7 @@ napi_value expire_key(const Call& call) {
     require(Status::invalid_argument("the expiry time is after the year 2262"));
   }
   const Source& source = call.source();
-  const WriteOptions options{.durability = durability_of(call[1])};
+  const WriteOptions options{.durability = source.take_durability(call[1])};
   return source.submit(kWriteQueue, [source, options, key = engine_key(call[2]),
                                      at = Clock::time_point(start + given)] {
     return boolean_reply(found(source.transaction ? source.transaction->expire(key, at)
@@ -347,7 +346,7 @@ napi_value expire_key(const Call& call) {
 // (source, onDisk, key) -> whether the key exists
 napi_value persist_key(const Call& call) {
   const Source& source = call.source();
-  const WriteOptions options{.durability = durability_of(call[1])};
+  const WriteOptions options{.durability = source.take_durability(call[1])};
   return source.submit(kWriteQueue, [source, options, key = engine_key(call[2])] {
     return boolean_reply(found(source.transaction ? source.transaction->persist(key)
                                                   : source.database().persist(key, options)));

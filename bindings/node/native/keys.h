@@ -26,6 +26,10 @@ inline std::string engine_key(const Value& key) {
   return std::string(engine_key(Bytes(key).view()));
 }
 
+inline bool may_be_pattern(std::string_view key) {
+  return key.contains('*') || key.ends_with('%');
+}
+
 // The keys in [from, to).
 struct Bounds {
   // `end` is undefined if there is no upper bound.
@@ -34,6 +38,11 @@ struct Bounds {
     return {start.bytes(), end.bytes()};
   }
 
+  // Whether they are those of a prefix in which the library may find a wildcard.
+  bool is_pattern() const {
+    return may_be_pattern(from) &&
+           to == from.substr(0, from.size() - 1) + static_cast<char>(from.back() + 1);
+  }
   bool is_empty() const { return to && *to <= from; }
   bool contains(std::string_view key) const { return from <= key && (!to || key < *to); }
 

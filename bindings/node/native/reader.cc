@@ -102,8 +102,13 @@ void Reader::open() {
     const RangeOptions options{.reverse = reverse_, .snapshot = source_.snapshot.get()};
     // A transaction conflicts if an entry of a range with any limit expires.
     const uint64_t limit = has_limit_ ? INT64_MAX - 1 : UINT64_MAX;
-    entries_ = source_.transaction ? source_.transaction->range(bounds_.from, to, reverse_, limit)
-                                   : source_.database().range(bounds_.from, to, options);
+    if (bounds_.is_pattern()) {
+      entries_ = source_.transaction ? source_.transaction->prefix(bounds_.from, reverse_, limit)
+                                     : source_.database().prefix(bounds_.from, options);
+    } else {
+      entries_ = source_.transaction ? source_.transaction->range(bounds_.from, to, reverse_, limit)
+                                     : source_.database().range(bounds_.from, to, options);
+    }
   }
   has_cursor_ = true;
   must_open_ = false;

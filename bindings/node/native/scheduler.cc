@@ -6,8 +6,6 @@
 #include <mutex>
 #include <utility>
 
-#include "warnings.h"
-
 namespace ashlar::node {
 namespace {
 
@@ -41,16 +39,6 @@ void append_writes(const Batch& from, Batch* to) {
   });
 }
 
-Reply run_keeping_warnings(const Work& work) {
-  WarningScope scope(Dialect::kSigned);
-  Reply reply = work();
-  if (scope.warnings().empty()) return reply;
-  return [reply = std::move(reply), warnings = std::move(scope.warnings())](Js js) {
-    keep_warnings(warnings);
-    return reply ? reply(js) : js.undefined();
-  };
-}
-
 bool needs_own_thread(QueueId queue) {
   return queue == kWaitingQueue || queue >= kRetryQueues;
 }
@@ -77,7 +65,7 @@ napi_value Scheduler::submit(Write write) {
 }
 
 napi_value Scheduler::submit_before_writes(QueueId queue, Work work) {
-  reads_.push_back(std::async(std::launch::deferred, run_keeping_warnings, timed(std::move(work))));
+  reads_.push_back(std::async(std::launch::deferred, timed(std::move(work))));
   return enqueue(queue, {.work = [read = reads_.back()]() -> Reply {
                    if (!read.get()) return {};
                    return [read](Js js) { return read.get()(js); };
@@ -225,7 +213,7 @@ void Scheduler::run(std::span<Task> tasks) {
     Task& first = tasks.front();
     std::size_t count = 1;
     if (first.work) {
-      first.status = status_of_call([&] { first.reply = run_keeping_warnings(first.work); });
+      first.status = status_of_call([&] { first.reply = first.work(); });
     } else {
       for (std::size_t bytes = first.write.bytes; count < tasks.size(); ++count) {
         const Task& next = tasks[count];

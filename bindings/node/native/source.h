@@ -22,6 +22,12 @@ struct Store {
   std::weak_ptr<GetRound> last_round{};
 };
 
+// Undefined: the database's setting. Otherwise whether the write must reach the disk.
+inline std::optional<Durability> durability_of(const Value& on_disk) {
+  if (on_disk.is_undefined()) return std::nullopt;
+  return on_disk.boolean() ? Durability::kDisk : Durability::kProcess;
+}
+
 // Tasks copy the source, which keeps its snapshot or transaction alive while they run.
 //
 // Threads: a transaction is used only by the tasks of its queue, or by the JavaScript thread while
@@ -71,6 +77,13 @@ struct Source {
     return transaction ? function(*transaction) : function(database());
   }
 
+  // Returns the durability of a write, which a transaction's commit takes on.
+  std::optional<Durability> take_durability(const Value& on_disk) const {
+    const std::optional<Durability> durability = durability_of(on_disk);
+    needs_disk = needs_disk || durability == Durability::kDisk;
+    return durability;
+  }
+
   ReadOptions read_options() const { return {snapshot.get()}; }
 
   // Returns whether the key exists.
@@ -88,6 +101,7 @@ struct Source {
   std::shared_ptr<Snapshot> snapshot{};
   std::shared_ptr<Transaction> transaction{};
   QueueId transaction_queue = 0;
+  mutable bool needs_disk = false;  // the transaction's commit does
 };
 
 // A change feed. One task at a time reads it.
@@ -99,11 +113,5 @@ struct Feed {
   std::shared_ptr<Store> store;
   std::shared_ptr<ChangeFeed> changes;  // null until it has opened
 };
-
-// Undefined: the database's setting. Otherwise whether the write must reach the disk.
-inline std::optional<Durability> durability_of(const Value& on_disk) {
-  if (on_disk.is_undefined()) return std::nullopt;
-  return on_disk.boolean() ? Durability::kDisk : Durability::kProcess;
-}
 
 }  // namespace ashlar::node

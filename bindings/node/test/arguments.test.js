@@ -4,42 +4,27 @@
 const assert = require("node:assert/strict");
 const fs = require("node:fs");
 const { test } = require("node:test");
-const { setImmediate: nextTurn } = require("node:timers/promises");
 const { inspect } = require("node:util");
-const vm = require("node:vm");
 const ashlar = require("../lib");
 const { RIGHT_CALLS, WHERE } = require("./right_calls");
 const { SMALL, newFolder, seededRandom, withDatabase } = require("./support");
 
-const messages = [];
-process.removeAllListeners("warning").on("warning", ({ message }) => messages.push(message));
-let places = 0;
-
-// Calls the method from a new place in the program. Resolves to its result and its warnings.
+// Resolves to the method's result or error.
 async function outcomeOf(object, name, ...args) {
-  const call = vm.runInThisContext(`async (object, name, args) => {
+  try {
     const result = await object[name](...args);
     if (name === "sublevel") await result.open(); // which refuses the options that no hook takes
-    return typeof result?.all === "function" ? await result.all() : result;
-  }`, { filename: `place${places++}.js` });
-  const result = await call(object, name, args).catch((error) => error);
-  await nextTurn();
-  return { result, warnings: messages.splice(0) };
-}
-
-async function assertWarns(pattern, ...call) {
-  const { result, warnings } = await outcomeOf(...call);
-  assert.ok(!(result instanceof Error), result);
-  assert.equal(warnings.length, pattern ? 1 : 0, `${call[1]}: ${warnings}`);
-  if (pattern) assert.match(warnings[0], pattern);
-  return result;
+    return await (typeof result?.all === "function" ? result.all() : result);
+  } catch (error) {
+    return error;
+  }
 }
 
 const inDatabase = (name, body) => test(name, withDatabase(body, { valueEncoding: "json" }));
 const INVALID = { code: "ASHLAR_INVALID_ARGUMENT" };
 
 async function assertRefused(pattern, ...call) {
-  const { result } = await outcomeOf(...call);
+  const result = await outcomeOf(...call);
   assert.ok(result instanceof Error, `${call[1]}(${inspect(call.slice(2))}) was not refused`);
   assert.match(result.message, pattern);
   assert.doesNotMatch(result.message, /is not (a function|iterable)|Cannot read|Node-API/,
@@ -120,8 +105,8 @@ inDatabase("swapped arguments are refused, or have an effect", async (db) => {
   async function effectOf(name, args) {
     await db.clear();
     await db.batch().put("u:1", WHERE).put("n", 5).write();
-    const { result, warnings } = await outcomeOf(db, name, ...args);
-    return result instanceof Error || warnings.length > 0 ? "noticed" : [result, await db.iterator().all()];
+    const result = await outcomeOf(db, name, ...args);
+    return result instanceof Error ? "noticed" : [result, await db.iterator().all()];
   }
   for (const [name, right] of Object.entries(RIGHT_CALLS)) {
     for (let at = 0; at + 1 < right.length; at++) {
@@ -167,7 +152,6 @@ inDatabase("a refusal says what the call takes", async (db) => {
   await assertRefused(/'ttl'/, db, "sublevel", "t", { ttl: 5 });
   await assertRefused(/'cached'/, db.sublevel("t", { cached: true }), "get", "k");
   assert.equal(await db.count(), 0);
-  await db.transaction((tx) => assertWarns(/durability/, tx, "put", "k", 1, { sync: true }));
 });
 
 inDatabase("an option that promises what the call does not do is refused", async (db) => {
@@ -197,7 +181,7 @@ inDatabase("hooks and listeners get their own options", async (db) => {
 inDatabase("clear takes the options of an iterator", async (db) => {
   await db.batch([..."abcdefg"].map((key) => ({ type: "put", key, value: 1 })));
   await assert.rejects(db.clear({ keys: ["a"] }), INVALID);
-  await assertWarns(null, db, "clear", { keys: true, values: false, fillCache: false, limit: 5 });
+  await db.clear({ keys: true, values: false, fillCache: false, limit: 5 });
   assert.deepEqual(await db.keys().all(), ["f", "g"]);
 });
 
@@ -238,17 +222,15 @@ inDatabase("a key may end with a wildcard", async (db) => {
   async function check(level) {
     await level.put("acl:ann", 1);
     await level.put("acl:*", 1);
-    assert.deepEqual(await assertWarns(null, level, "keys", "acl:*"), ["acl:*"]);
-    for (const call of ["del", "del", "clear"]) await assertWarns(null, level, call, "acl:*");
+    assert.deepEqual(await level.keys("acl:*").all(), ["acl:*"]);
+    await level.del("acl:*");
+    await level.put("acl:*", 1);
+    await level.clear("acl:*");
+    for (const call of ["del", "keys", "clear"]) await assertRefused(/without wildcards/, level, call, "acl:*");
     assert.deepEqual(await level.keys("acl:").all(), ["acl:ann"]);
   }
   await db.transaction(check);
-  for (const level of [db, db.sublevel("s")]) {
-    await check(level);
-    await level.put("user:1", 1);
-    await assertWarns(/without wildcards/, level, "del", "user:*");
-    await assertWarns(/those keys is 'user:'/, level, "keys", "user:*");
-  }
+  for (const level of [db, db.sublevel("s")]) await check(level);
 });
 
 inDatabase("clear refuses what would widen it", async (db) => {
@@ -260,15 +242,28 @@ inDatabase("clear refuses what would widen it", async (db) => {
   assert.equal(await db.get("b"), 1);
 });
 
-inDatabase("a loop that feeds itself warns", async (db) => {
-  await db.put("o:1", 1);
-  await db.transaction(async (tx) => {
-    for await (const [key, value] of tx.iterator("o:")) {
-      if (key.length < 20) await tx.put(`o:v2:${key.slice(2)}`, value);
+inDatabase("a loop that feeds itself is refused", async (db) => {
+  let next = 100_000;
+  await db.put("o:1", "x".repeat(900));
+  await assert.rejects(db.transaction(async (tx) => {
+    for await (const value of tx.values("o:")) {
+      await tx.batch(Array.from({ length: 50 }, () => ({ type: "put", key: `o:${next++}`, value })));
     }
-  });
-  await nextTurn();
-  assert.match(messages.splice(0).join(), /never end/);
+  }), { code: "ASHLAR_TOO_LARGE" });
+  assert.equal(await db.count(), 1);
+});
+
+inDatabase("a commit takes the strongest durability", async (db) => {
+  await db.put("k", 0);
+  for (const write of [(tx) => tx.put("k", 1, { sync: true }), () => db.increment("k", 1, { sync: true }),
+    (tx) => tx.batch([{ type: "del", key: "n", sync: true }]),
+    () => db.transaction((tx) => tx.put("k", 1), { durability: "disk" })]) {
+    for (let round = 0; round < 10; round++) { // the periodic sync alone would not keep up
+      const before = (await db.statistics()).log_syncs;
+      await db.transaction(write, { durability: "process" });
+      assert.ok((await db.statistics()).log_syncs > before, `${write}`);
+    }
+  }
 });
 
 inDatabase("compareAndSet compares documents, and a pair has two forms", async (db) => {

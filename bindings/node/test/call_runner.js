@@ -4,8 +4,6 @@
 "use strict";
 
 const fs = require("node:fs");
-const { setImmediate: nextTurn } = require("node:timers/promises");
-const vm = require("node:vm");
 const ashlar = require("../lib");
 
 const ms = (seconds) => seconds && seconds * 1000;
@@ -57,31 +55,23 @@ const OTHER_CALLS = {
   indexes: async (db) => (await db.indexes()).map(({ name }) => name),
 };
 
-let cases = 0;
 
 async function outcomeOf(db, { call, arguments: given }, inTransaction) {
   const method = DATA_CALLS[call] ?? OTHER_CALLS[call];
   if (method === undefined) return { lacks: true };
-  // Warnings come once for each place, so each case is awaited in a file of its own.
-  const run = vm.runInThisContext("(f) => async (...args) => await f(...args)",
-    { filename: `case${cases++}.js` })(method);
   try {
     const joins = inTransaction && call in DATA_CALLS;
-    return { result: await (joins ? db.transaction((tx) => run(tx, given)) : run(db, given)) ?? null };
+    return { result: await (joins ? db.transaction((tx) => method(tx, given)) : method(db, given)) ?? null };
   } catch ({ code, index }) {
     return { error: code.replace("ASHLAR_", "").replace("_", " ").toLowerCase(), index };
   }
 }
 
 async function main(how, target, inTransaction) {
-  const warnings = [];
-  process.removeAllListeners("warning").on("warning", ({ message }) => warnings.push(message));
   const options = { valueEncoding: "json" };
   const db = await (how === "memory" ? ashlar.memory(options) : ashlar[how](target, options));
   for (const line of fs.readFileSync(0, "utf8").trim().split("\n")) {
-    const outcome = await outcomeOf(db, JSON.parse(line), inTransaction);
-    await nextTurn();
-    console.log(JSON.stringify({ ...outcome, warnings: warnings.splice(0) }));
+    console.log(JSON.stringify(await outcomeOf(db, JSON.parse(line), inTransaction)));
   }
   await db.close();
 }

@@ -154,17 +154,13 @@ test("calls wait for the database to open", async () => {
   await db.close();
 });
 
-withUsers("a filter in place of the prefix gets a warning", async (db) => {
+withUsers("a filter in place of the prefix is refused", async (db) => {
   const filters = ["age > 18", "age=30", 'city in ("Rome")', "not a.b exists", '{"age": 30}'];
-  const warnings = [];
-  const note = (warning) => warnings.push(warning.message);
-  process.on("warning", note);
-  for (const prefix of [...filters, "user:", "year=2024/", "{user1}:", "Alice in Paris"]) {
-    await db.find(prefix).all();
+  for (const prefix of filters) {
+    await assert.rejects(db.find(prefix).all(), /is taken as a key prefix/);
     await db.find(prefix, {}).all();
   }
-  process.off("warning", note);
-  assert.deepEqual(warnings.map((text) => JSON.parse(text.split(" is taken")[0])), filters);
+  for (const prefix of ["user:", "year=2024/", "{user1}:", "Alice in Paris"]) await db.find(prefix).all();
 });
 
 withUsers("ifNotExists keeps only the same index", async (db) => {

@@ -131,17 +131,6 @@ inDatabase("ordering by a number that is stored as text is refused", async (db) 
   assert.equal(await db.countWhere("", { price: { $gt: JSON.rawJSON("20.0") }, text: new Decimal() }), 1);
 });
 
-inDatabase("a decimal is not stored as text, which would sort wrongly", async (db) => {
-  class Big {
-    toJSON = () => "9.50";
-    toFixed = () => "9.50";
-  }
-  await assert.rejects(db.put("a", { price: new Big() }), /Big.*'price'.*rawJSON/);
-  await db.put("a", { price: "9.50" });
-  await assert.rejects(db.update("a", { $set: { price: new Big() } }), /rawJSON/);
-  assert.equal(await db.countWhere("", { price: new Big() }), 1);
-});
-
 inDatabase("a document has at most 256 levels", async (db) => {
   for (const wrap of [(a) => [a], (a) => ({ a }), (a) => ({ toJSON: () => ({ a }) })]) {
     const deepest = Array.from({ length: 256 }).reduce(wrap, new Date(0));

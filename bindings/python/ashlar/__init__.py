@@ -30,7 +30,6 @@ from ._records import BackupInfo, BatchJobInfo, Explanation, IndexInfo, Pair
 from ._store import Batch, Store
 from ._transactions import Snapshot, Transaction
 from ._types import MISSING
-from ._warnings import ArgumentWarning, ComparisonWarning, TransactionWarning
 
 if _typing.TYPE_CHECKING:
     from . import aio as aio  # noqa: F401
@@ -42,18 +41,17 @@ else:
 
 __version__ = _VERSION
 __all__ = [
-    "AbortedError", "ArgumentWarning", "BackupInfo", "Batch", "BatchJobInfo", "BusyError", "Change",
-    "ChangeFeed", "ChangeSet", "ClosedError", "ComparisonWarning", "ConflictError",
-    "CorruptionError", "Cursor", "Database", "DecodeError", "Documents",
-    "DuplicateError", "Error", "Explanation", "ForkError", "IndexInfo", "InvalidArgumentError",
-    "MISSING", "NoSpaceError", "NotFoundError", "OutOfMemoryError", "Pair",
+    "AbortedError", "BackupInfo", "Batch", "BatchJobInfo", "BusyError", "Change", "ChangeFeed",
+    "ChangeSet", "ClosedError", "ConflictError", "CorruptionError", "Cursor", "Database",
+    "DecodeError", "Documents", "DuplicateError", "Error", "Explanation", "ForkError", "IndexInfo",
+    "InvalidArgumentError", "MISSING", "NoSpaceError", "NotFoundError", "OutOfMemoryError", "Pair",
     "ReadOnlyError", "Snapshot", "StorageError", "Store", "TooLargeError", "Transaction",
-    "TransactionWarning", "UncertainError", "UnsupportedError", "WrongTypeError", "connect",
-    "encode_common", "list_backups", "make_key", "memory", "new_id", "open", "restore_backup",
-    "split_key", "verify_backups", "words",
+    "UncertainError", "UnsupportedError", "WrongTypeError", "connect", "encode_common",
+    "list_backups", "make_key", "memory", "new_id", "open", "restore_backup", "split_key",
+    "verify_backups", "words",
 ]
 
 # Tracebacks then say ashlar.ConflictError, not ashlar._errors.ConflictError.
 for _error in map(globals().get, __all__):
-    if isinstance(_error, type) and issubclass(_error, (Error, Warning)):
+    if isinstance(_error, type) and issubclass(_error, Error):
         _error.__module__ = __name__

@@ -14,7 +14,6 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Concatenate, Generic, Literal, ParamSpec, TypeVar
 
 from ._native import Cancellation
-from ._warnings import AWAITING, calling_place
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -68,7 +67,6 @@ class Runner:
         finished, cancellation = loop.create_future(), made or Cancellation()
         results: list[T] = []
         errors: list[BaseException] = []
-        context.run(AWAITING.set, calling_place())
 
         def call() -> T:
             if cancellable and finished.cancelled():  # the caller's task may not have noticed yet

@@ -70,11 +70,10 @@ def refuse_loss(field: str, reason: str) -> None:
 def encode_common(value: Any) -> Any:
     """An `encode` hook for common types. They are read back in their stored form.
 
-    Dates and times become ISO 8601 text, a UUID text, a dataclass or pydantic model a dict, an Enum
-    its value, a set a sorted list, and a numpy array a list. A Decimal needs exact_decimals=True.
+    Dates and times become ISO 8601 text, Decimal and UUID text, a dataclass or pydantic model a
+    dict, an Enum its value, a set a sorted list, and a numpy array a list. For Decimal as a
+    number, which filters and sorts need, pass exact_decimals=True to open().
     """
-    if is_instance(value, "decimal", "Decimal"):
-        raise TypeError(advice_for(value))
     walk = ModelWalk(lambda member, _: member, refuse_loss, False)
     if is_model(value) or hasattr(value, "__pydantic_fields__") and is_dataclass(value):
         own, as_json = dumps(value)
@@ -104,8 +103,8 @@ def refusal(value: object, path: list[str | int], advice: str) -> TypeError:
 
 def advice_for(value: Any) -> str:
     if is_instance(value, "decimal", "Decimal"):
-        return ("as text, 9.50 would sort above 20: pass exact_decimals=True to connect() or "
-                "open(), or store str(value) if it is never ordered")
+        return ("pass exact_decimals=True to connect() or open(), or for text "
+                "encode=ashlar.encode_common")
     if isinstance(value, datetime.datetime):
         return ("give it a time zone, as datetime.now(timezone.utc) does, or pass "
                 "encode=ashlar.encode_common to connect() or open()")

@@ -13,7 +13,7 @@ from typing import Any, NoReturn, TypeVar, cast
 
 from ._blocks import enter, surrounding
 from ._changes import ChangeFeed
-from ._codec import decimal_type
+from ._codec import decimal_type, encode_common
 from ._documents import Documents, ordered_paths
 from ._errors import BusyError, ConflictError, Error, InvalidArgumentError, StorageError
 from ._native import Cursor
@@ -52,7 +52,7 @@ def open(path: Path, *, durability: Durability = "disk", memory_budget: int | No
     deadline = time.monotonic() + seconds("lock_wait", lock_wait)
     database = new_database(encode, decode, exact_decimals)
     database.path = pathlib.Path(os.fsdecode(path))
-    database.target, database._durability = str(database.path), durability
+    database.target = str(database.path)
     while True:
         try:
             database._open(encode_path(path), settings, database._block_key)
@@ -97,7 +97,6 @@ def connect(target: Path, *, timeout: Duration | None = 10, user: str = "",
     flag("pickle_password", pickle_password)
     name = encode_path(target)
     database = new_database(encode, decode, exact_decimals)
-    database._durability = durability
     database.target = database._connect(
         name, settings, seconds("lock_wait", lock_wait) or None, timeout, user, password,
         encode_path(tls_ca_file), encode_path(tls_certificate_file), encode_path(tls_key_file),
@@ -151,6 +150,7 @@ def new_database(encode: EncodeHook | None, decode: DecodeHook | None,
     database._block_key, database._owners, database._running_writes = object(), Owners(), {}
     database._decoding = decode, decimal_type() if flag("exact_decimals", exact_decimals) else None
     database._set_hooks(encode, *database._decoding)
+    database._stores_decimals_as_text = encode is encode_common and not exact_decimals
     return database
 
 
@@ -175,7 +175,6 @@ class Database(Documents):
     _owners: Owners
     _running_writes: dict[Any, Any]  # shared by its asyncio interfaces
     _parent: Database | None = None  # of a view from outside()
-    _durability: Durability = "disk"
     _decoding: Decoding
     _arguments: dict[str, Any] | None = None  # of connect(); empty if they must not be pickled
     _inode: int | None = None
@@ -245,7 +244,8 @@ class Database(Documents):
                            flag("read_only", read_only), durability, timeout, True, conflicts,
                            is_last)
         transaction._may_queue = conflicts >= 0 and not is_last
-        transaction._options, transaction._default_durability = options, self._durability
+        transaction._options = options
+        transaction._stores_decimals_as_text = self._stores_decimals_as_text
         transaction._block_key = self._block_key
         if self._parent is None:
             transaction._outer = surrounding(self._block_key)
@@ -284,6 +284,7 @@ class Database(Documents):
 
     def snapshot(self) -> Snapshot:
         snapshot = Snapshot()
+        snapshot._stores_decimals_as_text = self._stores_decimals_as_text
         snapshot._begin(self, "snapshot", True, None, None, False)
         return snapshot
 

@@ -78,6 +78,8 @@ class Documents(Store[str, Any]):
     The first argument of a query is a key prefix. A dict in its place filters all keys.
     """
 
+    _stores_decimals_as_text = False
+
     @functools.cached_property
     def raw(self) -> Store[bytes, bytes]:
         """The same data, with keys and values as bytes."""
@@ -99,7 +101,21 @@ class Documents(Store[str, Any]):
             if where is not None:
                 raise TypeError("a query takes one filter, after the key prefix")
             prefix, where = "", prefix
-        return prefix, self._text(where), ordered_paths(sort), limit, *others
+        order = ordered_paths(sort)
+        if self._stores_decimals_as_text:
+            self._refuse_decimal_text(prefix, order)
+        return prefix, self._text(where), order, limit, *others
+
+    def _refuse_decimal_text(self, prefix: Key, order: tuple[str, ...]) -> None:
+        """Searches further only if the field's first value is a number in text."""
+        for name in (each.lstrip("+-") for each in order if isinstance(each, str)):
+            first = not name.startswith("$") and self.find_one(prefix, {name: {"$ne": None}})
+            value = first and self.get_path(first.key, name)
+            if (isinstance(value, str) and value.lstrip("-").replace(".", "", 1).isdigit()
+                    and self.find_one(prefix, {name: {"$regex": r"^-?\d+\.\d+$"}}, fields=())):
+                raise InvalidArgumentError(
+                    f"{name!r} holds decimals as text, in which 9.50 is above 20; store them with "
+                    f"exact_decimals=True, or write {'$.' + name!r} to order them as text")
 
     def _results_query(self, prefix: Key | Filter, where: Filter | None, sort: Order | None,
                        limit: int | None, skip: int) -> tuple[Any, ...]:
@@ -168,6 +184,9 @@ class Documents(Store[str, Any]):
         """
         wanted = {SUM: sum, AVERAGE: avg, MINIMUM: min, MAXIMUM: max}
         aggregates = [(kind, path) for kind in wanted for path in paths(wanted[kind])]
+        if self._stores_decimals_as_text:
+            self._refuse_decimal_text("" if isinstance(prefix, Mapping) else prefix,
+                                      paths(min) + paths(max))
         return self._group(self._results_query(prefix, where, sort, limit, skip), paths(by),
                            ((COUNT, ""), *aggregates))
 

@@ -31,7 +31,6 @@ class Transaction(Documents):
     _may_queue = False
     _swaps_before_reading = False  # a comparison that fails must not count as a write
     _options: Options
-    _default_durability: Durability
 
     # For _blocks.py.
     _block_key: object = None
@@ -105,10 +104,12 @@ class Transaction(Documents):
         isolation, read_only, durability, timeout = self._options
         try:
             if isolation == "serializable" and root._options[0] == "snapshot":
-                raise weaker_outer("isolation", isolation)
-            if durability == "disk" and (root._options[2] or root._default_durability) != "disk":
-                raise weaker_outer("durability", durability)
+                raise InvalidArgumentError(
+                    "a nested transaction cannot raise the isolation of the surrounding one; pass "
+                    "isolation='serializable' where that begins, or use db.outside()")
             self._share(outer)
+            if durability == "disk":
+                self._require_disk()
             if not read_only and (outer._savepoint_name or outer is root and not root._options[1]):
                 self._savepoint_name = f"\0nested {next(SAVEPOINT_NUMBERS)}"
                 self._savepoint(self._savepoint_name)
@@ -162,12 +163,6 @@ class Transaction(Documents):
             self._rollback_to(self._savepoint_name)
         except Error as error:
             root._failure = root._failure or error  # the root's commit raises it
-
-
-def weaker_outer(option: str, value: str) -> InvalidArgumentError:
-    return InvalidArgumentError(
-        f"a nested transaction cannot raise the {option} of the surrounding one; pass "
-        f"{option}={value!r} where that begins, or use db.outside()")
 
 
 class BoundTransaction(Transaction):

@@ -19,7 +19,6 @@
 #include "ashlar/database.h"
 #include "cancellation.h"
 #include "python.h"
-#include "usage.h"
 
 namespace ashlar::python {
 
@@ -153,17 +152,15 @@ class Call {
  public:
   template <typename Work>
   static auto run(const Scope& scope, Work&& work, bool keeps_gil = false) {
-    return showing_warnings([&] {
-      Call call(scope);
-      call.check_entry();
-      auto result = [&] {
-        const Inside inside(call, keeps_gil);
-        const CallScope waits(keep_waiting, time_of_queueing());
-        return work();
-      }();
-      call.finish();
-      return result;
-    });
+    Call call(scope);
+    call.check_entry();
+    auto result = [&] {
+      const Inside inside(call, keeps_gil);
+      const CallScope waits(keep_waiting, time_of_queueing());
+      return work();
+    }();
+    call.finish();
+    return result;
   }
 
   // Destroys an engine object that no other call can use. It raises no exception.

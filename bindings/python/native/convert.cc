@@ -41,8 +41,8 @@ void refuse_timestamp(PyObject* duration, double seconds) {
   if (length >= kSinceEpochIn2020 && PyNumber_Check(duration) != 0 &&
       std::chrono::abs(length - std::chrono::system_clock::now().time_since_epoch()) <= kMargin) {
     fail("InvalidArgumentError",
-         "a time to live is seconds from now, but this number is a timestamp; pass a timedelta, or "
-         "give expire() a datetime");
+         "a time to live is seconds from now, but this number is a timestamp; pass the time left, "
+         "or give expire() a datetime");
   }
 }
 

@@ -215,6 +215,14 @@ Status run_on_transaction(const Handle& handle, Work&& work) {
   return Call::run(scope, [&] { return work(*scope.transaction->transaction); });
 }
 
+Ref require_disk(PyObject* self, PyObject* /*arguments*/) {
+  check(run_on_transaction(handle_of(self), [](Transaction& transaction) {
+    transaction.require_durability(Durability::kDisk);
+    return Status();
+  }));
+  return Ref::none();
+}
+
 Ref end_transaction(PyObject* self, PyObject* arguments) {
   int commits;
   parse(arguments, "p", &commits);
@@ -305,15 +313,6 @@ std::shared_ptr<OpenTransaction> Handle::surrounding_for(Access access) const {
   return handle_of(chosen.get()).transaction_for(access);
 }
 
-std::chrono::milliseconds options_for(const Transaction& /*target*/, const WriteOptions& options) {
-  if (options.durability) {
-    WarningScope::current()->warnings().push_back(
-        {Warning::Kind::kArgument, "a write in a transaction has no durability of its own",
-         "pass it where the transaction begins"});
-  }
-  return options.ttl;
-}
-
 Ref make_handle_type() {
   const Ref module(PyImport_ImportModule("ashlar._blocks"));
   const Ref blocks(PyObject_GetAttrString(module.get(), "BLOCKS"));
@@ -341,6 +340,7 @@ Ref make_handle_type() {
       method<transaction_flag<&OpenTransaction::has_writes>>("_has_writes", METH_NOARGS),
       method<report_lost_writes>("_report_lost_writes", METH_NOARGS),
       method<has_ended>("_has_ended", METH_NOARGS),
+      method<require_disk>("_require_disk", METH_NOARGS),
       method<with_savepoint<&Transaction::savepoint>>("_savepoint", METH_O),
       method<with_savepoint<&Transaction::rollback_to>>("_rollback_to", METH_O),
   };

@@ -34,8 +34,7 @@ struct Handle {
   // Like run_briefly(), for a write.
   template <typename Work>
   auto write_briefly(Work&& work) const {
-    const Scope chosen = scope(Access::kWrite);
-    return showing_warnings([&] { return run_briefly(chosen, work); });
+    return run_briefly(scope(Access::kWrite), work);
   }
   std::shared_ptr<OpenTransaction> transaction_for(Access access) const;
   std::shared_ptr<OpenTransaction> surrounding_for(Access access) const;
@@ -54,11 +53,14 @@ inline Handle& handle_of(PyObject* self) {
   return Object<Handle>::of(self);
 }
 
-// A Database takes WriteOptions where a Transaction takes only the TTL. Needs a WarningScope.
+// A Database takes WriteOptions where a Transaction takes only the TTL.
 inline WriteOptions options_for(const Database& /*target*/, const WriteOptions& options) {
   return options;
 }
-std::chrono::milliseconds options_for(const Transaction& target, const WriteOptions& options);
+inline std::chrono::milliseconds options_for(Transaction& target, const WriteOptions& options) {
+  target.require_durability(options.durability);
+  return options.ttl;
+}
 
 // From key_value.cc, queries.cc, feed.cc and maintenance.cc.
 using Methods = std::vector<PyMethodDef>;

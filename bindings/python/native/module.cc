@@ -18,7 +18,6 @@ Ref make_module() {
       PyModuleDef_HEAD_INIT, "ashlar._native", nullptr, -1, functions.data(), {}, {}, {}, {}};
   import_errors();
   import_codec();
-  import_warnings();
   watch_threads();
   Finalization::watch();
   Connection::watch_process();

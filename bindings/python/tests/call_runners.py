@@ -6,7 +6,6 @@ import json
 import os
 import re
 import subprocess
-import warnings
 
 import ashlar
 from support import BUILD, ROOT, TIMEOUT_SECONDS, run
@@ -91,11 +90,7 @@ async def python_outcome(db, call, arguments, in_transaction):
 async def python_outcomes(module, target, cases, in_transaction):
     db, outcomes = await finished(target.call(module)), []
     for case in cases:
-        with warnings.catch_warnings(record=True) as caught:
-            warnings.simplefilter("always")
-            outcome = await python_outcome(db, case["call"], case["arguments"], in_transaction)
-        assert all(each.filename == __file__ for each in caught)
-        outcomes.append({**outcome, "warnings": [str(each.message) for each in caught]})
+        outcomes.append(await python_outcome(db, case["call"], case["arguments"], in_transaction))
     await finished(db.close())
     return outcomes
 
@@ -179,9 +174,9 @@ def cli_outcome(target, call, arguments):
     rows = [json.loads(line) for line in done.stdout.splitlines()
             + re.findall("^{.*", done.stderr, re.MULTILINE)]
     failed = done.returncode and rows and isinstance(rows[0], dict) and "error" in rows[0]
-    outcome = ({"error": rows[0]["code"]} if failed and not call.startswith("get")
-               else {"result": convert and convert(rows)})
-    return {**outcome, "warnings": re.findall("(?:hint|warning): (.*)", done.stderr)}
+    if failed and not call.startswith("get"):
+        return {"error": rows[0]["code"]}
+    return {"result": convert and convert(rows)}
 
 
 def cli(target, cases, _):

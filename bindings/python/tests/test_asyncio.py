@@ -13,7 +13,6 @@ from ashlar import aio
 from support import SCALE, TIMEOUT_SECONDS, run_python
 from targets import Target
 
-pytestmark = pytest.mark.filterwarnings("error::ashlar.TransactionWarning")
 
 
 def in_loop(test):

@@ -36,9 +36,6 @@ def is_excused(language, case):
 
 
 def is_right(case, outcome):
-    warnings = outcome.get("warnings", [])
-    if [case.get("warning", "\0") in each for each in warnings] != [True] * ("warning" in case):
-        return False
     if "matches" in case:
         return re.search(case["matches"], str(outcome.get("result")))
     if "index" in case and outcome.get("index", case["index"]) != case["index"]:

@@ -118,10 +118,7 @@ def test_a_time_from_import_python_or_node_is_found_by_the_others(tmp_path):
         }})""", env=node_environment()) == "3"
     with ashlar.open(folder) as db:
         assert db.count_where("new:", {"at": at}) == 3
-        with pytest.warns(ashlar.ComparisonWarning, match="another form"):
-            assert db.count_where("old:", {"at": at}) == 0
-        with pytest.warns(ashlar.ComparisonWarning, match="another form"):
-            assert db.count_where("old:", {"at": at.astimezone(timezone.utc).isoformat()}) == 0
+        assert db.count_where("old:", {"at": at}) == db.count("old:") > 0
 
 
 @pytest.mark.parametrize("text, expected", [

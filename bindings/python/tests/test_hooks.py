@@ -77,10 +77,10 @@ def test_a_subclass_without_dataclass_loses_no_attribute(target):
 
 def test_common_types(target):
     db = target.open(encode=ashlar.encode_common)
-    db["k"] = Order(NOON, [UUID(int=0), date(2024, 1, 2), numpy.arange(2),
+    db["k"] = Order(NOON, [Decimal("1.10"), UUID(int=0), date(2024, 1, 2), numpy.arange(2),
                            enum.Enum("Size", ["S"]).S])
     assert db["k"] == {"placed": "2024-05-01T12:00:00+00:00",
-                       "total": [str(UUID(int=0)), "2024-01-02", [0, 1], 1]}
+                       "total": ["1.10", str(UUID(int=0)), "2024-01-02", [0, 1], 1]}
     assert [db.count_where({"placed": {test: NOON}}) for test in ("$gte", "$gt")] == [1, 0]
     with pytest.raises(TypeError, match=r"type complex .*'\[0\].total'"):
         db["k"] = [Order(NOON, 1j)]

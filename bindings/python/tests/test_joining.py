@@ -297,9 +297,8 @@ def test_a_savepoint_does_not_silently_undo_another_tasks_write(db):
 
 def test_the_options_of_a_nested_transaction(db):
     with db.transaction(isolation="snapshot", durability="process"):
-        for option in {"isolation": "serializable"}, {"durability": "disk"}:
-            with pytest.raises(ashlar.InvalidArgumentError, match="cannot raise"):
-                db.transact(len, **option)
+        with pytest.raises(ashlar.InvalidArgumentError, match="cannot raise"):
+            db.transact(len, isolation="serializable")
         with pytest.raises(ashlar.AbortedError, match="timeout"):
             db.transact(lambda tx: (tx.set("slow", 1), time.sleep(0.02)), timeout=0.01)
         db.transact(lambda tx: tx.set("k", 1), isolation="snapshot", durability="process")

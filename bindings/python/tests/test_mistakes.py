@@ -1,13 +1,12 @@
 """Mistakes and habits from other databases that would lose data or mislead."""
 import asyncio
 import datetime
-import itertools
 import time
-import warnings
 
 import pytest
 
 import ashlar
+from support import MODE
 
 
 @pytest.mark.parametrize("duration", [3600, datetime.timedelta(hours=1)])
@@ -70,54 +69,46 @@ def test_an_open_end_of_a_deleted_range_is_spelled_out(db):
     assert db.keys() == ["b", "c"]
 
 
-def test_a_loop_that_feeds_itself_warns(db):
+@pytest.mark.parametrize("scan", ["items", "find"])
+def test_a_loop_that_feeds_itself_is_refused(db, scan):
     db.update({"o:1": 1, "o:2": 2})
-    with pytest.warns(ashlar.TransactionWarning, match="never end"), db.transaction() as tx:
-        for key, value in itertools.islice(tx.items("o:"), 10):
-            tx["o:v2:" + key[2:]] = value
-    with pytest.warns(ashlar.TransactionWarning, match="never end"), db.transaction() as tx:
-        for key, value in itertools.islice(tx.find("o:"), 100):
-            tx["o:w:" + key[2:]] = value
-    with warnings.catch_warnings(action="error"), db.transaction() as tx:
+    # A gateway's record of the scans is full first.
+    refusal = ashlar.Error if MODE == "gateway" else ashlar.TooLargeError
+    with pytest.raises(refusal, match="transaction|commit"), db.transaction() as tx:
+        for number, (key, value) in enumerate(getattr(tx, scan)("o:")):
+            tx["o:v2:" + "x" * 200 + key[2:]] = value
+            assert number < 5000
+    with db.transaction() as tx:
         for key, value in tx.items("o:"):
-            tx[key] = tx["p:" + key] = value + 1
+            if len(key) < 20:
+                tx[key + "x"] = value
+    assert db.count() == 36
 
 
-def test_a_warning_comes_once_for_each_place(db):
-    db["u:1"] = {"zip": "1"}
-    with warnings.catch_warnings(record=True, action="default") as caught:
-        for number in range(5):
-            db.count_where("u:", {"zip": number})
-            db.find_one("u:", {"zip": number})
-    assert [each.filename for each in caught] == [__file__] * 2
-
-
-def test_earlier_right_calls_do_not_use_up_the_checks(db):
-    assert not db.find("u:", 'title contains "lamp"')
-    db.update({"u:1": {"title": "a lamp", "age": 21}, "u:2": {"title": "a desk", "age": 30}})
-    for number in range(2000):
-        db.find_one("u:", {"age": 100 + number})
-    for words, call in [("matches /lamp/", lambda: db.find("u:", 'title contains "lamp"')),
-                        ("reverse range", lambda: db.find("u:", sort=[("_id", -1)])),
-                        ("by itself", lambda: db.find("u:", without="title age")),
-                        ("write 21", lambda: db.delete_where("u:", 'age != "21"', limit=1))]:
-        with pytest.warns(ashlar.ComparisonWarning, match=words):
-            call()
+def test_a_write_does_not_exclude_by_a_field_that_means_the_key(db):
+    db.update({"u:1": {}, "u:2": {}})
     with pytest.raises(ashlar.InvalidArgumentError, match="spare none"):
         db.update_where("u:", 'id nOt in ("u:2")', {"$set": {"owner": {"id": 7}}})
 
 
-def test_only_a_number_is_taken_for_a_timestamp(db):
-    db.set("k", 1, ttl=datetime.timedelta(seconds=time.time()))
-    db.expire("k", datetime.timedelta(seconds=time.time()))
-    with pytest.raises(ashlar.InvalidArgumentError, match="timestamp"):
-        db.set("k", 2, ttl=time.time() + 60)
+def test_a_timestamp_is_no_ttl(db):
+    db.set("k", 1, ttl=datetime.timedelta(days=36500))
+    for ttl in time.time() + 60, datetime.timedelta(seconds=time.time()):
+        with pytest.raises(ashlar.InvalidArgumentError, match="timestamp"):
+            db.set("k", 2, ttl=ttl)
     assert db["k"] == 1
 
 
-def test_durability_in_a_transaction_warns(db):
-    with pytest.warns(ashlar.ArgumentWarning):
-        db.transact(lambda tx: tx.set("k", 1, durability="disk"))
+@pytest.mark.skipif(MODE == "gateway", reason="its commits are in the Raft log")
+@pytest.mark.parametrize("write", [
+    lambda db: db.set("k", 1, durability="disk"), lambda db: db.delete("k", durability="disk"),
+    lambda db: db.transact(lambda tx: tx.set("k", 1), durability="disk")])
+def test_a_commit_takes_the_strongest_durability(db, write):
+    for _ in range(20):  # the periodic sync alone would not keep up
+        db["k"] = 0
+        before = db.statistics()["log_syncs"]
+        db.transact(lambda _: write(db))
+        assert db.statistics()["log_syncs"] > before
 
 
 # A right call of each method of a transaction that takes several arguments.
@@ -139,12 +130,12 @@ RIGHT_CALLS = {
 
 
 def outcome(db, name, arguments):
-    """Returns None if the call is refused or warned of."""
-    with db.transaction() as tx, warnings.catch_warnings(action="error"):
+    """Returns None if the call is refused."""
+    with db.transaction() as tx:
         try:
             result = getattr(tx, name)(*arguments)
             return list(result) if isinstance(result, ashlar.Cursor) else result, dict(tx)
-        except (TypeError, ValueError, KeyError, Warning):
+        except (TypeError, ValueError, KeyError):
             return None
         finally:
             tx.rollback()

@@ -166,7 +166,12 @@ def test_values_are_refused_or_ordered_as_in_python(target, chance, options):
                 pass
         for plan in ("scan", "index v") if values else ():
             bound = chance.choice([*values.values()])
-            below = db.find("k", {"v": {"$lt": bound}}, plan=plan)
+            try:
+                below = db.find("k", {"v": {"$lt": bound}}, plan=plan)
+            except ashlar.InvalidArgumentError as error:
+                # A sort has no value by which the binding could know that the text is a Decimal.
+                assert family == "decimal" and "exact_decimals" in str(error)
+                continue
             assert set(dict(below)) == {key for key in values if values[key] < bound}, bound
             assert [*dict(db.find("k", sort="v", plan=plan))] == sorted(values, key=values.get)
             ordered.add(family)

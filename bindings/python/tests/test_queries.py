@@ -42,12 +42,10 @@ def test_a_dict_is_not_taken_for_its_keys(users):
         users.find("user:", sort={"age": 0})
 
 
-@pytest.mark.filterwarnings("error")
-def test_a_filter_in_place_of_the_prefix_gets_a_warning(users):
+def test_a_filter_in_place_of_the_prefix_is_refused(users):
     for text in "age > 18", "age=30", 'city in ("Rome")', "not a.b exists", '{"age": 30}':
-        with pytest.warns(UserWarning, match="where=") as caught:
-            assert users.count_where(text) == 0
-        assert caught[0].filename == __file__
+        with pytest.raises(ashlar.InvalidArgumentError, match="where="):
+            users.count_where(text)
         users.find(text, {})
     for prefix in "user:", "user:a=1", "year=2024/", "{user1}:", "Alice in Paris", "<p>":
         users.find(prefix)

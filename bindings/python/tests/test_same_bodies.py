@@ -18,7 +18,6 @@ from targets import MODES, Target
 from test_same_everywhere import SEED, expand, whole
 
 # Loops write ahead of themselves on purpose.
-pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 BODIES = 40
 # More than the first page of a range.
 DOCUMENTS = 150

@@ -5,7 +5,6 @@ import { Checkbox, Field } from "../ui/controls";
 import { Dialog } from "../ui/dialog";
 import { announce } from "../ui/toast";
 import { orderedFields } from "./query";
-import { QueryWarnings } from "./query_warnings";
 
 export function NewIndexDialog({ onDone, onClose }: { onDone: () => void; onClose: () => void }) {
   const [form, setForm] = useState({ name: "", prefix: "", fields: "", where: "", collation: "" });
@@ -43,7 +42,6 @@ export function NewIndexDialog({ onDone, onClose }: { onDone: () => void; onClos
         hint="Put the fields that queries compare for equality first."
         {...field("fields")}
       />
-      <QueryWarnings sort={form.fields} />
       <div class="row">
         <Field label="Only where" placeholder="all documents" {...field("where")} />
         <Field label="Collation" placeholder="byte order" {...field("collation")} />

@@ -27,17 +27,14 @@ export const BLANK_QUERY = {
 };
 export type Query = typeof BLANK_QUERY;
 
-export interface Arguments {
+interface Arguments {
   filter?: string;
-  prefix?: string;
   sort?: string;
-  fields?: string;
 }
 
 interface Checked {
   /** The parser's message with its line breaks, which an error reply cannot have. */
   problem: string | null;
-  warnings?: string[];
   /** Each path with ASC or DESC. */
   sort?: [string, string][];
 }

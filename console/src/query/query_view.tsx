@@ -10,7 +10,6 @@ import { Await, Empty, Notice, Problem } from "../ui/states";
 import { Stored, Visible } from "../ui/stored";
 import { PlanTable } from "./plan";
 import { BLANK_QUERY, type Query, type Result, check, readPlan, readResult } from "./query";
-import { QueryWarnings } from "./query_warnings";
 
 const isNumber = (json = "0") => /^[-\d]/.test(json);
 
@@ -168,12 +167,6 @@ export function QueryView({ parameters }: Route) {
           <Button kind="primary">Run query</Button>
         </div>
       </Form>
-      <QueryWarnings
-        prefix={asked.filter ? asked.prefix : undefined}
-        filter={asked.filter}
-        sort={draft.mode === "Find" ? draft.sort : ""}
-        fields={draft.mode === "Find" ? draft.fields : draft.by}
-      />
       {parameters.mode ? (
         <Outcome key={`${runs} ${JSON.stringify(asked)}`} query={asked} />
       ) : (

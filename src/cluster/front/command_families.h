@@ -4,6 +4,7 @@
 #include "cluster/commit/records.h"
 #include "cluster/front/cluster_view.h"
 #include "cluster/front/slot_router.h"
+#include "commands/data/query_steps.h"
 #include "server/replica/upgrade.h"
 
 namespace ashlar::cluster {
@@ -81,5 +82,8 @@ inline auto instead(redis::Handler run) {
     return run(call);
   };
 }
+// Parses ASH.FIND or one of its relatives, and checks it against the documents of all shards.
+Result<redis::query_commands::Query> checked_query(const ClusterView& view,
+                                                   const redis::Call& call);
 
 }  // namespace ashlar::cluster

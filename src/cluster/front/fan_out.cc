@@ -161,6 +161,16 @@ Result<std::vector<FanOut::Answer>> FanOut::write(const Ranges& ranges,
       " of the shards, and failed on another: " + redis::error_text(status));
 }
 
+MatchProbe FanOut::probe() const {
+  return
+      [this](std::string_view prefix, std::string_view filter, uint64_t limit) -> Result<uint64_t> {
+        const Words count{"ASH.COUNT", std::string(prefix), std::string(filter), "LIMIT",
+                          std::to_string(limit)};
+        ASHLAR_TRY_ASSIGN(const auto answers, read({slots_of_prefix(prefix)}, count));
+        return static_cast<uint64_t>(sum_of_numbers(answers));
+      };
+}
+
 void FanOut::release(const Answer& answer) const {
   call_.allowance().restore_memory_used(call_.allowance().memory_used() - answer.bytes);
 }

@@ -7,6 +7,7 @@
 
 #include "cluster/front/cluster_view.h"
 #include "commands/core/call.h"
+#include "query/call_check.h"
 
 namespace ashlar::cluster {
 
@@ -35,6 +36,8 @@ class FanOut {
   // shard that replies with 0 has made none.
   Result<std::vector<Answer>> write(const Ranges& ranges, const WordsOfShard& command) const;
   void release(const Answer& answer) const;
+  // Asks the shards of each prefix. This object must outlive the result.
+  MatchProbe probe() const;
 
   // The number of shards, as far as this node knows; at least 1.
   std::size_t count_shards(const SlotRange& range) const;

@@ -125,7 +125,7 @@ Status forward(const ClusterView& view, const Call& call, int slot, const Words&
 }
 
 Status update(const ClusterView& view, Call& call) {
-  ASHLAR_TRY_ASSIGN(const steps::Query query, steps::parse_query(call.args));
+  ASHLAR_TRY_ASSIGN(const steps::Query query, checked_query(view, call));
   Words words = command_for_shards(call, query.query);
   if (const SlotRange slots = slots_of_prefix(query.prefix); slots.size() == 1)
     return forward(view, call, slots.first, words);
@@ -147,7 +147,7 @@ Status update(const ClusterView& view, Call& call) {
 }
 
 Status erase(const ClusterView& view, Call& call) {
-  ASHLAR_TRY_ASSIGN(const steps::Query query, steps::parse_query(call.args));
+  ASHLAR_TRY_ASSIGN(const steps::Query query, checked_query(view, call));
   if (const SlotRange slots = slots_of_prefix(query.prefix); slots.size() == 1) {
     return forward(view, call, slots.first, command_for_shards(call, query.query));
   }
@@ -169,7 +169,7 @@ Status erase_range(const ClusterView& view, Call& call) {
 namespace ashlar::cluster {
 
 Result<std::vector<std::string>> choose_matches(const ClusterView& view, const redis::Call& call) {
-  ASHLAR_TRY_ASSIGN(const auto query, redis::query_commands::parse_query(call.args));
+  ASHLAR_TRY_ASSIGN(const auto query, checked_query(view, call));
   ASHLAR_TRY_ASSIGN(const auto by_slot, fan_out_changes::choose_keys(view, call, query));
   std::vector<std::string> keys;
   for (const auto& [slot, own] : by_slot) {

@@ -54,6 +54,12 @@ Status reply_entries(const ClusterView& view, const Call& call, const steps::Que
 Status range(const ClusterView& view, Call& call) {
   ASHLAR_TRY_ASSIGN(const steps::RangeQuery query, steps::parse_range(call.args));
   const SlotRange slots = slots_of_prefix(call.command.keys[0].find_prefix(call.args).value_or(""));
+  const auto has_key = [&](std::string_view from, std::string_view to) -> Result<bool> {
+    const Words count{"ASH.RANGE", std::string(from), std::string(to), "COUNTONLY", "LIMIT", "1"};
+    ASHLAR_TRY_ASSIGN(const auto answers, FanOut(&view, &call).read({slots}, count));
+    return sum_of_numbers(answers) > 0;
+  };
+  ASHLAR_TRY(steps::check_range_query(call.args, query, has_key));
   if (!query.counts_only) return reply_entries(view, call, steps::Query{query}, slots);
   ASHLAR_TRY_ASSIGN(const auto answers,
                     FanOut(&view, &call).read({slots}, with_arguments({}, call.args)));
@@ -63,7 +69,7 @@ Status range(const ClusterView& view, Call& call) {
 }
 
 Status find(const ClusterView& view, Call& call) {
-  ASHLAR_TRY_ASSIGN(const steps::Query query, steps::parse_query(call.args));
+  ASHLAR_TRY_ASSIGN(const steps::Query query, checked_query(view, call));
   return reply_entries(view, call, query, slots_of_prefix(query.prefix));
 }
 
@@ -119,13 +125,13 @@ Status reply_results(const ClusterView& view, const Call& call, const steps::Que
 }
 
 Status group(const ClusterView& view, Call& call) {
-  ASHLAR_TRY_ASSIGN(const steps::Query query, steps::parse_query(call.args));
+  ASHLAR_TRY_ASSIGN(const steps::Query query, checked_query(view, call));
   ASHLAR_TRY_ASSIGN(const GroupingSpec grouping, GroupingSpec::make(query.grouping));
   return reply_results(view, call, query, &grouping);
 }
 
 Status distinct(const ClusterView& view, Call& call) {
-  ASHLAR_TRY_ASSIGN(const steps::Query query, steps::parse_query(call.args));
+  ASHLAR_TRY_ASSIGN(const steps::Query query, checked_query(view, call));
   return reply_results(view, call, query, nullptr);
 }
 
@@ -147,7 +153,7 @@ uint64_t after_skip_and_limit(uint64_t rows, const QueryOptions& options) {
 }
 
 Status count(const ClusterView& view, Call& call) {
-  ASHLAR_TRY_ASSIGN(const steps::Query query, steps::parse_query(call.args));
+  ASHLAR_TRY_ASSIGN(const steps::Query query, checked_query(view, call));
   ASHLAR_TRY_ASSIGN(const auto answers, read_unskipped(view, call, query));
   const auto matches = static_cast<uint64_t>(sum_of_numbers(answers));
   call.reply.integer(static_cast<int64_t>(after_skip_and_limit(matches, query.query)));
@@ -193,7 +199,7 @@ Result<std::string> join_explanations(const std::vector<FanOut::Answer>& answers
 }
 
 Status explain(const ClusterView& view, Call& call) {
-  ASHLAR_TRY_ASSIGN(const steps::Query query, steps::parse_query(call.args));
+  ASHLAR_TRY_ASSIGN(const steps::Query query, checked_query(view, call));
   ASHLAR_TRY_ASSIGN(const auto answers, read_unskipped(view, call, query));
   if (query.as_json) {
     ASHLAR_TRY_ASSIGN(const std::string json, join_explanations(answers, query.query));
@@ -213,6 +219,13 @@ Status explain(const ClusterView& view, Call& call) {
 }  // namespace ashlar::cluster::fan_out_queries
 
 namespace ashlar::cluster {
+
+Result<redis::query_commands::Query> checked_query(const ClusterView& view,
+                                                   const redis::Call& call) {
+  ASHLAR_TRY_ASSIGN(auto query, redis::query_commands::parse_query(call.args));
+  ASHLAR_TRY(redis::query_commands::check_query(query, FanOut(&view, &call).probe()));
+  return query;
+}
 
 void add_fan_out_queries(redis::CommandTable* table) {
   namespace run = fan_out_queries;

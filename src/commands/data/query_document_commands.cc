@@ -2,10 +2,8 @@
 #include <algorithm>
 #include <iterator>
 #include <optional>
-#include <set>
 #include <utility>
 
-#include "base/mutex.h"
 #include "commands/core/probes.h"
 #include "commands/core/session.h"
 #include "commands/data/query_commands.h"
@@ -15,7 +13,6 @@
 #include "commands/data/store_moment.h"
 #include "document/json_order.h"
 #include "document/json_text.h"
-#include "query/argument_warnings.h"
 #include "query/grouping.h"
 #include "query/listed_keys.h"
 #include "query/query_calls.h"
@@ -280,25 +277,20 @@ Status delete_matches(const Call& call, Query& query) {
   return reply_count(call, keys.size());
 }
 
-// Replies cannot carry warnings, so the log gets each of the first ones once. Here LIMIT counts
-// groups, and in a cluster's parts it is not the user's.
-void log_warnings(const Call& call, const Query& query) {
-  constexpr std::size_t kMaximumLoggedWarnings = 100;
-  const rpc::Method method =
-      query.kind == QueryKind::kUpdate ? rpc::Method::kUpdateWhere : rpc::Method::kFind;
-  const rpc::Call checked{.method = method,
-                          .key = query.prefix,
-                          .value = query.filter,
-                          .operand = query.operand,
-                          .grouping = &query.grouping,
-                          .query = &query.query};
-  for (const Warning& warning : check_arguments(checked, Dialect::kWords)) {
-    static Mutex mutex;
-    static auto& logged = *new std::set<std::string>;
-    const Locked lock(mutex);
-    if (logged.size() < kMaximumLoggedWarnings && logged.insert(warning.problem).second)
-      call.store.transaction().engine().log_warning("a client's query: " + warning.text());
-  }
+// Whether this store has all the documents of the prefix. Otherwise the coordinator checks a query.
+bool has_whole_prefix(const Call& call, std::string_view prefix) {
+  const std::size_t open = prefix.find('{');
+  const std::size_t close = prefix.find('}', open);
+  return !call.command.in_cluster->coordinator ||
+         (call.store.is_local() && close != prefix.npos && close > open + 1);
+}
+
+Status check_here(const Call& call, const Query& query) {
+  if (!has_whole_prefix(call, query.prefix)) return {};
+  return check_query(query, [&](std::string_view prefix, std::string_view filter, uint64_t limit) {
+    const auto progress = [&](uint64_t /*rows*/) { return call.allowance().spend(0).ok(); };
+    return count_documents(moment_of(call), prefix, filter, {.limit = limit, .progress = progress});
+  });
 }
 
 // What differs between the declarations of ASH.FIND and its relatives.
@@ -347,6 +339,7 @@ CommandSpec query_spec(const QueryCommand& command) {
     if (call.database != 0) return command_error("ERR queries and indexes cover only database 0");
     if (has_kept_page(call, query)) return reply_kept_page(call, query);
     const ExpiringReads::Indirect indirect(call.store.expiring_reads());
+    ASHLAR_TRY(check_here(call, query));
     const Status status = run_query(call, query, [&] { return handler(call, query); });
     return call.command.has(kWrite) ? advise_batches(query.filter, status) : status;
   };
@@ -382,8 +375,23 @@ Result<Query> parse_query(Arguments arguments) {
                arguments.size() > 2 ? arguments[2] : "", syntax->operands > 0 ? arguments[3] : ""};
 }
 
+Status check_query(const Query& query, const MatchProbe& probe) {
+  if (!query.query.after.empty()) return {};  // the first page has passed
+  using enum rpc::Method;
+  const rpc::Method method = query.kind == QueryKind::kUpdate     ? kUpdateWhere
+                             : query.kind == QueryKind::kDelete   ? kDeleteWhere
+                             : query.kind == QueryKind::kDistinct ? kDistinct
+                                                                  : kFind;
+  return check_call({.method = method,
+                     .key = query.prefix,
+                     .value = query.filter,
+                     .operand = query.operand,
+                     .grouping = &query.grouping,
+                     .query = &query.query},
+                    probe);
+}
+
 Status run_query(const Call& call, Query& query, const std::function<Status()>& run) {
-  log_warnings(call, query);
   Status refusal;
   uint64_t paid_rows = 0;
   query.query.progress = [&](uint64_t rows) {

@@ -14,7 +14,6 @@
 #include "commands/data/query_clauses.h"
 #include "commands/data/query_commands.h"
 #include "commands/data/query_steps.h"
-#include "query/argument_warnings.h"
 #include "types/format_record.h"
 
 namespace ashlar::redis::query_commands {
@@ -61,9 +60,6 @@ Status create_index(const CollationCheck& check_collation, const Call& call, Dat
   ASHLAR_TRY_ASSIGN(Clauses clauses, index_clauses(call));
   if (check_collation && !clauses.index.collation.empty()) ASHLAR_TRY(check_collation(call));
   const bool waits = std::exchange(clauses.index.wait, false);
-  for (const Warning& warning : check_arguments({.index = &clauses.index}, Dialect::kWords))
-    DatabaseInternals::engine(database).log_warning("a client's index: " + warning.text());
-  const InnerCalls checked;
   ASHLAR_TRY(database.create_index(call.args[2], clauses.index));
   return reply_when_built(call, database, waits);
 }

@@ -112,6 +112,19 @@ Status reply_range_count(Call& call, const RangeQuery& range) {
 
 Status reply_range(Call& call) {
   ASHLAR_TRY_ASSIGN(const RangeQuery range, parse_range(call.args));
+  const auto has_key = [&](std::string_view from, std::string_view to) -> Result<bool> {
+    RangeQuery probe{{}, std::string(from), std::string(to)};
+    probe.query.keys_only = true;
+    bool is_found = false;
+    ASHLAR_TRY(scan_range(call, probe, [&](std::string_view, std::string_view) -> Result<bool> {
+      is_found = true;
+      return false;
+    }));
+    return is_found;
+  };
+  // A shard leaves that to its coordinator.
+  if (!call.command.in_cluster->coordinator || !call.store.is_local())
+    ASHLAR_TRY(check_range_query(call.args, range, has_key));
   if (range.counts_only) return reply_range_count(call, range);
   if (range.scan != 0 && range.query.after.empty() && !call.store.expiring_reads().has_spare_room())
     return command_error("ERR the transaction has too many expiring rows for another 'SCAN'");
@@ -137,6 +150,12 @@ Result<RangeQuery> parse_range(Arguments arguments) {
   if (arguments.size() < 3) return usage_error(kRangeSyntax, "a bound is missing");
   ASHLAR_TRY_ASSIGN(Clauses clauses, parse_clauses(arguments.subspan(3), kRangeSyntax));
   return RangeQuery{std::move(clauses), std::string(arguments[1]), std::string(arguments[2])};
+}
+
+Status check_range_query(Arguments arguments, const RangeQuery& range, const KeyProbe& probe) {
+  if (!range.query.after.empty() || range.collections_within != 0) return {};
+  if (is_word(arguments[0], "ash.prefix")) return check_pattern(range.from, probe);
+  return range.reverse ? check_reverse_bounds(range.from, range.to, probe) : Status();
 }
 
 std::string range_token(const RangeQuery& range, std::string_view key) {

@@ -11,6 +11,8 @@
 #include "commands/data/query_clauses.h"
 #include "document/json_update.h"
 #include "document/time_order.h"
+#include "query/call_check.h"
+#include "txn/range_check.h"
 
 namespace ashlar::redis::query_commands {
 
@@ -26,6 +28,8 @@ Result<RangeQuery> parse_range(Arguments arguments);
 // Visits the strings after the range's token until `visit` returns false.
 using VisitString = std::function<Result<bool>(std::string_view key, std::string_view value)>;
 Status scan_range(const Call& call, const RangeQuery& range, const VisitString& visit);
+// See txn/range_check.h.
+Status check_range_query(Arguments arguments, const RangeQuery& range, const KeyProbe& probe);
 // The token that resumes after `key`.
 std::string range_token(const RangeQuery& range, std::string_view key);
 
@@ -65,6 +69,8 @@ struct Query : Clauses {
 bool is_query(Arguments arguments);
 // `arguments` is a whole ASH.FIND or one of its relatives, and must outlive the result.
 Result<Query> parse_query(Arguments arguments);
+// See check_call().
+Status check_query(const Query& query, const MatchProbe& probe);
 // Calls `run` while the query's progress spends from the call's allowance.
 Status run_query(const Call& call, Query& query, const std::function<Status()>& run);
 // Bytes that sort as the results do: by a value, or by the first `members` members of a group.
