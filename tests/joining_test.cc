@@ -123,20 +123,19 @@ TEST_P(Joining, ANestedTransactionEndsOnlyItself) {
   EXPECT_THAT(keys(), ElementsAre("a", "b", "c"));
 }
 
-TEST_P(Joining, ANestedRollbackThatFailsPreventsTheCommit) {
-  Transaction* handle = nullptr;
-  const auto nested = [&](Transaction& tx) {
-    EXPECT_OK(handle->rollback_to("before"));
-    EXPECT_OK(tx.set("kept by mistake", "1"));
-    return failure();
-  };
-  const Status done = db_->transact([&](Transaction& outer) {
-    handle = &outer;
-    EXPECT_OK(outer.savepoint("before"));
-    EXPECT_FALSE(db_->transact(nested).ok());
-    return Status();
-  });
-  EXPECT_FALSE(done.ok());
+TEST_P(Joining, TheSavepointsOfANestedTransactionAreItsOwn) {
+  ASSERT_OK(db_->transact([&](Transaction& outer) {
+    EXPECT_OK(outer.savepoint("s"));
+    EXPECT_OK(outer.set("undone", "1"));
+    EXPECT_OK(db_->transact([&](Transaction& tx) {
+      EXPECT_EQ(tx.rollback_to("s").code(), StatusCode::kNotFound);
+      EXPECT_OK(tx.savepoint("s"));
+      EXPECT_OK(tx.set("inner", "1"));
+      return db_->rollback_to("s");
+    }));
+    EXPECT_THAT(keys(), ElementsAre("undone"));
+    return outer.rollback_to("s");
+  }));
   EXPECT_THAT(keys(), IsEmpty());
 }
 

@@ -111,7 +111,12 @@ class Check {
     if (const std::optional<std::string_view> stem = stem_of_pattern(prefix_)) {
       refusal = refuse_pattern(*stem);
       meant = *stem;
-    } else if (call_.value.empty() && looks_like_filter(prefix_)) {
+    } else if (call_.index == nullptr && call_.value.empty() && looks_like_filter(prefix_)) {
+      // Keys such as tenant=7 have such prefixes, also for a tenant without documents.
+      if (const std::size_t sign = prefix_.find('='); sign != std::string_view::npos) {
+        ASHLAR_TRY_ASSIGN(const bool is_usual, finds(prefix_.substr(0, sign + 1), "{}"));
+        if (is_usual) return {};
+      }
       refusal = refuse("'" + shown_text(prefix_) +
                        "' is taken as a key prefix; a filter follows the prefix (in Python as "
                        "where=...). If it is a prefix, pass {} as the filter");

@@ -24,14 +24,14 @@ constexpr std::string_view kExpression =
 // SQL is written in one case, so this is more likely a column's title: Length(inch).
 constexpr std::string_view kTitleWithUnit = R"(^[A-Z][a-z]+\([^*()]+\)$)";
 constexpr std::string_view kAnyCall = R"(^[\w.]+\((.+)\)(?: \w+)?$)";
-constexpr std::string_view kWordsOrSum = R"(^([\w.]+)(?: *[-+*/;|] *| +)([\w.]+))";
+constexpr std::string_view kWordsOrSum = R"(^([\w.]+)(?: *[+*/;|] *| - | +)([\w.]+))";
 constexpr std::string_view kList = R"(,|^\s.|\s$)";
 constexpr std::string_view kDirection = R"((?i)^(.+?)[\s:]+(asc|desc|ascending|descending|-1)$)";
 constexpr std::string_view kDirectionAlone = R"((?i)^(asc|desc)$)";
 // A prefix such as "year=2024/" ends with a separator.
 constexpr std::string_view kFilterText =
     R"(^\s*(\{\s*"|(not |\()*[\w$.\[\]-]+(\s*[!<>=]| (not )?(in ?\(|between |)"
-    R"(exists|is |contains |matches |starts with |i?like )))(.*[^:/=])?$)";
+    R"(exists|is |contains |matches |starts with |i?like )))(.*[^:/=#|!;_-])?$)";
 constexpr char kExpressionAdvice[] =
     "there are no expressions or aliases, so store the value as a field of its own";
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <map>
-#include <optional>
+#include <ranges>
 #include <set>
 #include <span>
 #include <utility>
@@ -33,8 +33,9 @@ bool lacks_prefix(const FilterNode& comparison, std::string_view prefix) {
 // What the conditions on one field compare it with.
 struct Comparisons {
   const FilterNode* negated = nullptr;  // the first
-  std::set<ValueType> types;
-  bool tests_type = false;  // so its author knows what is stored
+  std::vector<SingularPath> arrays;     // whose elements have the field, outermost first
+  std::set<ValueType> types;            // of the negated ones
+  bool tests_type = false;              // so its author knows what is stored
 };
 
 struct Search {
@@ -49,7 +50,11 @@ struct Search {
     if (node.op == kAnd || node.op == kOr || node.op == kNot) {
       for (const FilterNodePtr& child : node.children)
         ASHLAR_TRY(visit(*child, is_negated != (node.op == kNot)));
-    } else if (node.op != kTrue && node.op != kExists && node.op != kAnyElement) {
+    } else if (node.op == kAnyElement) {
+      arrays.push_back(node.path);
+      ASHLAR_TRY(visit(*node.children.front(), is_negated));
+      arrays.pop_back();
+    } else if (node.op != kTrue && node.op != kExists) {
       add(node, is_negated);
     }
     return {};
@@ -57,11 +62,15 @@ struct Search {
 
   void add(const FilterNode& node, bool is_negated) {
     using enum FilterOperator;
-    Comparisons& field = by_path[node.path.to_string()];
+    std::string name;
+    for (const SingularPath& array : arrays) name += array.to_string();
+    Comparisons& field = by_path[name + node.path.to_string()];
     if (node.op == kType) {
       field.tests_type = field.tests_type || node.type != kNull;
       return;
     }
+    if (!is_negated) return;
+    field.arrays = arrays;
     const bool is_list = node.op == kIn || node.op == kAll || node.op == kContains;
     const std::span values = is_list ? std::span(node.sorted) : std::span(&node.operand, 1);
     std::set<ValueType> types;
@@ -73,11 +82,12 @@ struct Search {
           types.insert(type);
       }
     }
-    if (is_negated && !types.empty() && field.negated == nullptr) field.negated = &node;
+    if (!types.empty() && field.negated == nullptr) field.negated = &node;
     field.types.merge(types);
   }
 
   const std::string_view prefix;
+  std::vector<SingularPath> arrays{};  // around the visited condition
   std::map<std::string, Comparisons> by_path{};
 };
 
@@ -95,7 +105,8 @@ std::string advice_for(const FilterNode& node) {
 Negation negation_of(const Comparisons& field) {
   const SingularPath& path = field.negated->path;
   Negation negation{.path = path, .advice = advice_for(*field.negated)};
-  negation.is_key_name = path.steps().size() == 1 && !accepts_missing(*field.negated) &&
+  negation.is_key_name = field.arrays.empty() && path.steps().size() == 1 &&
+                         !accepts_missing(*field.negated) &&
                          std::ranges::contains(kKeyNames, path.steps()[0].name);
   std::vector<FilterNodePtr> same;
   std::vector<FilterNodePtr> other;
@@ -109,6 +120,10 @@ Negation negation_of(const Comparisons& field) {
   }
   negation.same_type = make_or(std::move(same));
   negation.other_type = make_or(std::move(other));
+  for (const SingularPath& array : std::views::reverse(field.arrays)) {
+    negation.same_type = make_any_element(array, negation.same_type);
+    negation.other_type = make_any_element(array, negation.other_type);
+  }
   return negation;
 }
 

@@ -1,7 +1,7 @@
 #include "txn/nesting.h"
 
 #include <chrono>
-#include <string>
+#include <string_view>
 #include <utility>
 
 #include "base/best_effort.h"
@@ -12,10 +12,8 @@ namespace {
 
 using Access = rpc::TransactionAccess;
 
-// A later savepoint hides an earlier one of its name, so one name for each depth is enough.
-std::string savepoint_at(uint32_t depth) {
-  return std::string(1, '\0') + "nested " + std::to_string(depth);
-}
+// A later savepoint hides an earlier one of its name, and each depth has names of its own.
+constexpr std::string_view kBeginning("\0", 1);
 
 void share(const Transaction& from, Transaction* to) {
   Access::state(*to) = Access::state(from);
@@ -54,7 +52,7 @@ Status run_nested(Transaction& outer, const TransactionOptions& options,
   } const level{usage, usage.is_read_only};
   ++usage.depth;
   usage.is_read_only = usage.is_read_only || options.read_only;
-  if (!usage.is_read_only) ASHLAR_TRY(outer.savepoint(savepoint_at(usage.depth)));
+  if (!usage.is_read_only) ASHLAR_TRY(outer.savepoint(kBeginning));
   outer.require_durability(options.durability);
   Transaction nested(nullptr);
   share(outer, &nested);
@@ -70,12 +68,12 @@ Status run_nested(Transaction& outer, const TransactionOptions& options,
 
 void end_nested(Transaction& nested, bool keeps_writes) {
   TransactionUsage& usage = rpc::usage_of(nested);
-  const uint32_t depth = std::exchange(Access::depth(nested), 0);
   if (!keeps_writes && !usage.is_read_only && nested.is_open()) {
     Status undone(StatusCode::kOutOfMemory, {});
-    best_effort([&] { undone = nested.rollback_to(savepoint_at(depth)); });
+    best_effort([&] { undone = nested.rollback_to(kBeginning); });
     if (usage.failure.ok()) usage.failure = std::move(undone);
   }
+  Access::depth(nested) = 0;
   forget(&nested);
 }
 

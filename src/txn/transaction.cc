@@ -91,6 +91,14 @@ Range hand_out_of(const Transaction& transaction, Range range) {
   return hand_out(std::move(range), rpc::usage_of(transaction).sink);
 }
 
+// The savepoints of a nested transaction are apart from those around it. The outermost handle
+// stands for the innermost transaction, since calls on the database use it.
+std::string savepoint_at(std::string_view name, uint32_t own_depth,
+                         const Transaction& transaction) {
+  const uint32_t depth = own_depth != 0 ? own_depth : rpc::usage_of(transaction).depth;
+  return depth == 0 ? std::string(name) : std::string(name) + '\0' + std::to_string(depth);
+}
+
 [[gnu::cold]] Status refuse_growth(std::size_t limit) {
   return Status::too_large(
       "the transaction's writes take more than " + std::to_string(limit) +
@@ -364,16 +372,18 @@ Status Transaction::expire(Text key, std::chrono::system_clock::time_point at) {
 }
 
 Status Transaction::savepoint(std::string_view name) {
+  const std::string own = savepoint_at(name, depth_, *this);
   if (state_ == nullptr) {
-    return rpc::delegate_of(*this).perform({.method = Method::kSavepoint, .key = name});
+    return rpc::delegate_of(*this).perform({.method = Method::kSavepoint, .key = own});
   }
-  return state_->savepoint(name);
+  return state_->savepoint(own);
 }
 Status Transaction::rollback_to(std::string_view name) {
+  const std::string own = savepoint_at(name, depth_, *this);
   if (state_ == nullptr) {
-    return rpc::delegate_of(*this).perform({.method = Method::kRollbackTo, .key = name});
+    return rpc::delegate_of(*this).perform({.method = Method::kRollbackTo, .key = own});
   }
-  return state_->rollback_to(name);
+  return state_->rollback_to(own);
 }
 Status Transaction::confirm_writes() {
   if (state_ != nullptr) return {};

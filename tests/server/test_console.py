@@ -314,9 +314,9 @@ def test_queries_show_rows_and_plans_and_use_a_new_index(admin, redis, visit):
     assert tab.rows("Fields") == [["age", "601", "601 number"]]
     tab.click("Next rows")
     tab.see("Page 2, 3 rows")
-    tab.fill("Filter", 'city contains "om"')
+    tab.fill("Sort by", "lower(city)")
     tab.click("Run query")
-    tab.see("city matches /om/")
+    tab.see("no document has a field")
     tab.go(link("query", mode="Count by", prefix="user:", by="city", filter="age = 49"))
     wait_until(lambda: tab.rows("Rows") == [["Rome", "12"]])
 

@@ -79,8 +79,7 @@ Outcome range(Session& session, const Arguments& arguments) {
 Outcome prefix(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(const RangeOptions options, range_options(arguments));
   note_server_keys_with(session, arguments[0]);
-  const std::string end = end_of_prefix(arguments[0]);
-  return print_entries(session.out(), session.db().range(arguments[0], end, options));
+  return print_entries(session.out(), session.db().prefix(arguments[0], options));
 }
 
 // The limits of the console's tree, in src/web/key_tree.cc.

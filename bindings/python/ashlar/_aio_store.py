@@ -9,7 +9,7 @@ from . import _documents, _native, _store
 from ._aio_gets import SharedGets
 from ._aio_iterators import Cursor
 from ._aio_workers import Runner, Wrapper, Writes
-from ._blocks import surrounding
+from ._blocks import BLOCKS, current_task, surrounding
 from ._types import MISSING, Bound, Durability, Duration, Key, flag
 
 K = TypeVar("K")
@@ -61,7 +61,9 @@ class Store(Wrapper, Generic[K, V]):
 
         The choice is made on the event loop, because a block may end before a thread is free.
         """
-        if self._block_key is None or (transaction := surrounding(self._block_key)) is None:
+        key = self._block_key
+        if key is None or not BLOCKS.get() or (
+                transaction := surrounding(key, current_task())) is None:
             return self._blocking, self._runner
         return (transaction if isinstance(self, Documents) else transaction.raw,
                 transaction._queue or self._runner)

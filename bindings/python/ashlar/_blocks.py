@@ -6,9 +6,12 @@ their own context. A task or asyncio.to_thread() inherits a copy, and so joins u
 from __future__ import annotations
 
 import contextvars
+import opcode
 import sys
 from types import FrameType
 from typing import TYPE_CHECKING, Any
+
+from ._errors import AbortedError
 
 if TYPE_CHECKING:
     from asyncio import Task
@@ -25,6 +28,24 @@ class Block:
     transaction: Transaction | None = None  # None before and after it
     generator: FrameType | None = None  # the frame that has the block, if it yields to a consumer
     task: Task[Any] | None = None  # that runs the generator
+    # The tasks that have joined, and the database's key once a rollback has left them behind.
+    members: set[Task[Any] | None] | None = None
+    undone_key: object = None
+
+    def end(self, commits: bool) -> None:
+        if self.transaction is not None and not commits and self.members:
+            self.members.discard(current_task())
+            self.undone_key = self.transaction._block_key
+        elif self.undone_key is None:
+            self.members = None
+        self.transaction = self.generator = self.task = None
+
+    def is_left_for_consumer(self) -> bool:
+        """Whether the caller is the loop over the block's generator, or was started by that."""
+        if self.generator is None or self.generator.f_back is not None:
+            return False
+        task = current_task()
+        return task is self.task or task not in (self.members or ()) and is_at_yield(self.generator)
 
 
 # The blocks that this context has entered, outermost first. Some may have ended.
@@ -38,6 +59,13 @@ def current_task() -> Task[Any] | None:
     except (KeyError, AttributeError, RuntimeError):
         return None
     return task
+
+
+def is_at_yield(frame: FrameType) -> bool:
+    """Of a suspended generator. The next RESUME instruction tells a yield from an await."""
+    code = frame.f_code.co_code
+    at = frame.f_lasti if code[frame.f_lasti] == opcode.opmap["RESUME"] else frame.f_lasti + 2
+    return code[at + 1] & 3 == 1
 
 
 def yields_to_consumer(frame: FrameType) -> bool:
@@ -59,19 +87,28 @@ def enter(transaction: Transaction, frame: FrameType | None) -> None:
     BLOCKS.set((*blocks, block))
 
 
-def surrounding(key: object) -> Transaction | None:
-    """Return the transaction of the caller's innermost block on the database that has this key."""
+def surrounding(key: object, task: Task[Any] | None = None) -> Transaction | None:
+    """Return the transaction of the caller's innermost block on the database that has this key.
+
+    A `task` that has joined one must not go on alone after its rollback, as gather() would let it.
+    """
     blocks = BLOCKS.get()
     is_stale = bool(blocks)
     for block in reversed(blocks):
         if (transaction := block.transaction) is None:
+            if block.undone_key is key and task is not None and task in (block.members or ()):
+                raise AbortedError("the transaction that this task had joined was rolled back; to "
+                                   "go on without it, use db.outside()")
+            is_stale = is_stale and block.undone_key is None
             continue
         is_stale = False
         if transaction._block_key is key and not transaction._has_ended():
             # The loop that consumes a generator is not inside the generator's block. It does share
             # a savepoint, since it writes to the same transaction.
-            if (block.generator is None or block.generator.f_back is not None
-                    or current_task() is not block.task or transaction._root is not None):
+            if transaction._root is not None or not block.is_left_for_consumer():
+                if task is not None:
+                    block.members = block.members or set()
+                    block.members.add(task)
                 return transaction
     if is_stale:
         BLOCKS.set(())  # the extension module then need not ask

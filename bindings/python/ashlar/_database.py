@@ -329,11 +329,11 @@ class Database(Documents):
             self._require_open()
 
     def savepoint(self, name: str) -> None:
-        self._savepoint(name)
+        self._own_transaction().savepoint(name)
 
     def rollback_to(self, name: str) -> None:
         """Undo the writes of the caller's transaction since the savepoint."""
-        self._rollback_to(name)
+        self._own_transaction().rollback_to(name)
 
     def _surrounding(self) -> Transaction | None:
         return None if self._parent is not None or self.closed else surrounding(self._block_key)

@@ -74,11 +74,15 @@ class Transaction(Documents):
             self._finish(False)
 
     def savepoint(self, name: str) -> None:
-        self._savepoint(name)
+        self._savepoint(self._own_name(name))
 
     def rollback_to(self, name: str) -> None:
         """Undo the writes since the savepoint."""
-        self._rollback_to(name)
+        self._rollback_to(self._own_name(name))
+
+    def _own_name(self, name: str) -> str:
+        """A nested transaction's savepoints are apart from those around it."""
+        return name + self._savepoint_name if isinstance(name, str) else name
 
     def _check_queued_writes(self, error: Exception | None) -> None:
         """Raise ConflictError if a write has failed that a body of transact() took for done."""
@@ -124,7 +128,7 @@ class Transaction(Documents):
     def _leave(self, commits: bool) -> None:
         """From now on, calls on the database do not join it."""
         if (block := self._block) is not None:
-            block.transaction = block.generator = block.task = None
+            block.end(commits)
         self._is_committed |= commits
 
     def _finish(self, commits: bool) -> None:

@@ -229,7 +229,7 @@ class Database(Documents):
     def _begin_attempt(self, conflicts: int, is_last: bool,
                        options: _transactions.Options) -> Opening[Transaction]:
         async def begin() -> Transaction:
-            outer = surrounding(self._block_key)
+            outer = surrounding(self._block_key, asyncio.current_task())
             runner = self._retry_runner if conflicts > 0 else self._runner
             # The outer one may hold the write turn, for which all of the pool's threads may wait.
             starter = runner if outer is None else outer._queue or runner

@@ -184,6 +184,8 @@ def test_the_consumer_of_a_generator_is_outside_its_block(db):
         async with contextlib.aclosing(async_rows()) as numbers:
             await anext(numbers)
             await shared.set("async", 1)
+            await asyncio.gather(shared.increment("async"))
+            await asyncio.to_thread(db.increment, "async")
         with pytest.raises(Failure):
             async with contextlib.asynccontextmanager(async_rows)():
                 fail(await shared.set("wrapped", 1))
@@ -195,7 +197,7 @@ def test_the_consumer_of_a_generator_is_outside_its_block(db):
         fail(db.set("wrapped", 1))
     shared = aio.Database(db)
     run(consume())
-    assert db.keys() == ["async", "kept"]
+    assert dict(db) == {"async": 3, "kept": 0}
     with pytest.raises(ashlar.AbortedError, match="generator's consumer"), db.transaction():
         for number in rows():
             db["nested"] = number
@@ -293,6 +295,52 @@ def test_a_savepoint_does_not_silently_undo_another_tasks_write(db):
     with pytest.raises(ashlar.AbortedError, match="another task"):
         run(shared.transact(main))
     assert db.keys() == []
+
+
+def test_the_savepoints_of_a_nested_transaction_are_its_own(db):
+    with db.transaction():
+        db.savepoint("s")
+        db["undone"] = 1
+        db.transact(lambda tx: (tx.savepoint("s"), db.set("inner", 1), db.rollback_to("s")))
+        with pytest.raises(ashlar.NotFoundError):
+            db.transact(lambda tx: tx.rollback_to("s"))
+        assert db.keys() == ["undone"]
+        db.rollback_to("s")
+    assert db.keys() == []
+
+
+@pytest.mark.parametrize("transact", ASYNC_FORMS)
+def test_a_task_that_has_joined_does_not_go_on_after_the_rollback(db, transact):
+    async def main():
+        shared, has_read, has_ended = aio.Database(db), asyncio.Event(), asyncio.Event()
+
+        async def debit():
+            balance = await shared.get("a")
+            has_read.set()
+            await has_ended.wait()
+            await shared.set("a", balance - 10)
+
+        async def audit():
+            await has_ended.wait()
+            await shared.set("audit", 1)
+
+        async def body(_):
+            tasks.extend(map(asyncio.create_task, (debit(), audit())))
+            await has_read.wait()
+            fail(await shared.set("b", 10))
+
+        tasks = []
+        with pytest.raises(Failure):
+            await transact(shared, body)
+        has_ended.set()
+        with pytest.raises(ashlar.AbortedError, match="rolled back"):
+            await tasks[0]
+        await tasks[1]
+        await shared.set("after", 1)
+
+    db["a"] = 10
+    run(main())
+    assert dict(db) == {"a": 10, "after": 1, "audit": 1}
 
 
 def test_the_options_of_a_nested_transaction(db):

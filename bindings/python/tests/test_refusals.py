@@ -100,6 +100,7 @@ def test_a_key_may_have_a_wildcard(db):
     db.update({"acl:*": {}, "acl:ann": {}, "role:ann": {}, "size=5": {}, b"\0\0:+": 1, "off:5": 1})
     assert db.keys("acl:*") == ["acl:*"]
     assert db.count_where("acl:*") == db.count_where("size=5") == 1
+    assert db.count_where("size=6") == db.count_where("tenant=acme#") == 0
     assert db.count(b"\0\0:*") == db.count("off:5%") == 0
     db.delete("acl:*")
     db.delete("role*")
@@ -130,6 +131,8 @@ WRITES = {
     "upsert creates": lambda db: db.patch("p:000", {"$inc": {"n": 1}}, ttl=60),
     '"-n"': lambda db: db.update_one("p:", {}, {"$inc": {"n": 1}}, sort="n desc"),
     "write 1 without": lambda db: db.delete_where("p:", 'n != "1"'),
+    "would spare none": lambda db: db.delete_where("p:", 'n >= 0 and n != "1"'),
+    "strings in 'sku'": lambda db: db.delete_where("p:", 'not any items (sku = "7")'),
     'write "1"': lambda db: db.delete_where("p:", "zip not in (1, 2)", limit=2),
     r"\$nin": lambda db: db.update_where("p:", {"n": {"$ne": [1, 2]}}, {"a": 1}),
     "no document has strings": lambda db: db.delete_where("p:", "not n matches /^1/"),
@@ -143,7 +146,7 @@ WRITES = {
 def test_a_refused_write_changes_nothing(db, words):
     write = WRITES[words]
     fill(db, 3)
-    db["p:none"] = {}
+    db["p:none"] = {"items": [{"sku": 7}]}
     before = dict(db)
     with refused(words):
         write(db)
