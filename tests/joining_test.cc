@@ -207,7 +207,25 @@ TEST_P(Joining, ALoopThatFeedsItselfEndsAtTheCommitLimit) {
   EXPECT_THAT(keys(), ElementsAre("o:"));
 }
 
-class Simulated : public testing::Test {
+TEST_P(Joining, TheCommitTakesTheStrongestDurability) {
+  const WriteOptions disk{.durability = Durability::kDisk};
+  const auto plain = [&](Transaction& tx) { return tx.set("k", "1"); };
+  const std::function<Status(Transaction&)> bodies[] = {
+      [&](Transaction&) { return db_->set("k", "1", disk); },
+      [&](Transaction&) { return db_->del("k", disk); },
+      [&](Transaction&) { return db_->increment("n", 1, disk).status(); },
+      [&](Transaction&) { return db_->transact(plain, {.durability = Durability::kDisk}); }};
+  for (const auto& body : bodies) {
+    for (int round = 0; round < 10; ++round) {  // the periodic sync alone would not keep up
+      ASSERT_OK(db_->transact(plain));
+      const uint64_t before = db_->statistics().log_syncs;
+      ASSERT_OK(db_->transact(body));
+      EXPECT_GT(db_->statistics().log_syncs, before);
+    }
+  }
+}
+
+class LostWrites : public testing::Test {
  protected:
   void SetUp() override {
     open([this](LogLevel level, std::string_view message) {
@@ -232,37 +250,20 @@ class Simulated : public testing::Test {
   std::unique_ptr<Database> db_;
 };
 
-TEST_F(Simulated, TheCommitTakesTheStrongestDurability) {
-  const WriteOptions disk{.durability = Durability::kDisk};
-  const auto plain = [&](Transaction& tx) { return tx.set("k", "1"); };
-  const std::function<Status(Transaction&)> bodies[] = {
-      [&](Transaction&) { return db_->set("k", "1", disk); },
-      [&](Transaction&) { return db_->del("k", disk); },
-      [&](Transaction&) { return db_->increment("n", 1, disk).status(); },
-      [&](Transaction&) { return db_->transact(plain, {.durability = Durability::kDisk}); }};
-  for (const auto& body : bodies) {
-    const uint64_t before = db_->statistics().log_syncs;
-    ASSERT_OK(db_->transact(plain));
-    ASSERT_EQ(db_->statistics().log_syncs, before);
-    ASSERT_OK(db_->transact(body));
-    EXPECT_GT(db_->statistics().log_syncs, before);
-  }
-}
-
-TEST_F(Simulated, WritesThatClosingDiscardsAreLogged) {
+TEST_F(LostWrites, WritesThatClosingDiscardsAreLogged) {
   begin_and_write();
   ASSERT_OK(Database::close(std::move(db_)));
   EXPECT_THAT(lines_, ElementsAre(HasSubstr("database was closed")));
 }
 
-TEST_F(Simulated, WritesOfAnEndedThreadAreLogged) {
+TEST_F(LostWrites, WritesOfAnEndedThreadAreLogged) {
   std::thread([&] { begin_and_write(); }).join();
   ASSERT_OK(db_->begin_transaction());
   db_.reset();
   EXPECT_THAT(lines_, ElementsAre(HasSubstr("a thread ended")));
 }
 
-TEST_F(Simulated, WithoutALoggerTheEndOfTheThreadPrintsThat) {
+TEST_F(LostWrites, WithoutALoggerTheEndOfTheThreadPrintsThat) {
   open({});
   testing::internal::CaptureStderr();
   std::thread([&] { begin_and_write(); }).join();
@@ -277,7 +278,7 @@ TEST_F(Simulated, WithoutALoggerTheEndOfTheThreadPrintsThat) {
   EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
 }
 
-TEST_F(Simulated, AnErrorOfARangeThatNobodyReadsIsLogged) {
+TEST_F(LostWrites, AnErrorOfARangeThatNobodyReadsIsLogged) {
   EXPECT_FALSE(db_->find("user:", "age <").status().ok());
   EXPECT_THAT(lines_, IsEmpty());
   for (int i = 0; i < 2; ++i) {
@@ -286,7 +287,7 @@ TEST_F(Simulated, AnErrorOfARangeThatNobodyReadsIsLogged) {
   EXPECT_THAT(lines_, ElementsAre(HasSubstr("age >")));
 }
 
-TEST_F(Simulated, NothingElseIsLogged) {
+TEST_F(LostWrites, NothingElseIsLogged) {
   Transaction unused = db_->begin();
   ASSERT_OK(db_->set("beside", "1"));
   ASSERT_OK(unused.commit());

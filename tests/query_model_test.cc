@@ -273,7 +273,7 @@ class QueryModel {
       options.sort.push_back(field);
     }
     // On the model's strings it only ignores case.
-    if (random_.one_in(3)) options.collation = "en-u-ks-level1";
+    if (random_.one_in(3) && !options.sort.empty()) options.collation = "en-u-ks-level1";
     if (random_.one_in(3)) options.limit = random_.below(20);
     if (random_.one_in(4)) options.skip = random_.below(10);
     return options;

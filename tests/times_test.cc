@@ -101,7 +101,7 @@ TEST_F(TimesTest, AUniqueIndexRefusesAnotherFormOfAnInstant) {
 
 TEST_F(TimesTest, MinimumAndMaximumUpdatesCompareInstants) {
   set_unlike_times();
-  ASSERT_OK(database_->update_where("", "", R"({"$max":{"at":"2026-05-04T08:00:00Z"}})"));
+  ASSERT_OK(database_->update_where("", "{}", R"({"$max":{"at":"2026-05-04T08:00:00Z"}})"));
   EXPECT_EQ(keys("at starts with '2026-05-04T08:00:00Z'", {}), Strings{"a"});
 }
 
@@ -157,7 +157,7 @@ TEST_F(TimesTest, AnOlderUniqueIndexWithAnInstantTwiceGoesOnWorking) {
   ASSERT_OK(database_->rebuild_index("i"));
   EXPECT_EQ(keys("at = '2026-05-04T07:00:00.000Z'", {.sort = {"at"}, .plan = "index i"}),
             (Strings{"a", "twin"}));
-  EXPECT_EQ(database_->update_where("", "", R"({"n":1})").value(), 4u);
+  EXPECT_EQ(database_->update_where("", "{}", R"({"n":1})").value(), 4u);
   EXPECT_CODE(set("d", "2026-05-04T07:00:00Z"), kDuplicate);
   ASSERT_OK(database_->del("twin"));
   open();

@@ -61,7 +61,8 @@ TEST_F(UpdateTest, TheTimeToLiveStays) {
   EXPECT_OK(db_->update("t", Update().set("$.a", "1")));
   EXPECT_TRUE(db_->ttl("t").value().has_value());
   const WriteOptions hour{.durability = {}, .ttl = std::chrono::hours(1)};
-  EXPECT_OK(db_->update("u", Update().set("$.a", "1"), hour));
+  EXPECT_CODE(db_->update("u", Update().set("$.a", "1"), hour), kInvalidArgument);
+  EXPECT_OK(db_->update("u", Update().set("$.a", "1").upsert(), hour));
   EXPECT_FALSE(db_->ttl("u").value().has_value());
   const WriteOptions negative{.durability = {}, .ttl = std::chrono::hours(-1)};
   EXPECT_CODE(db_->update("u", Update().set("$.a", "1"), negative), kInvalidArgument);

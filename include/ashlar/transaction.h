@@ -80,7 +80,7 @@ struct TransactionOptions {
 // Functions that Database has, too, mean the same here and have the same errors, besides:
 //   kInvalidArgument  the transaction has ended, or is read-only and this is a write.
 //   kAborted          it is older than its age limit.
-//   kTooLarge         this is a write, and the earlier ones no longer fit into one commit.
+//   kTooLarge         it has opened a range, and its earlier writes exceed one commit.
 // kDuplicate comes from commit(), unless TransactionOptions::immediate_uniqueness is set.
 // Reads judge expiry by the clock as it was when the transaction began, and ttl() is the time that
 // was left then. It conflicts if an entry that it has read expires before commit(). If it has read

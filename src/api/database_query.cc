@@ -120,6 +120,7 @@ Outcome run_on(const Transaction& transaction, const rpc::Call& call) {
     QueryMoment moment = QueryMoment::of(*state);
     moment.is_loop = call.method == Method::kFind;
     moment.may_change = moment.is_loop && !state->is_read_only();
+    if (moment.is_loop && call.query->limit > 1) state->usage().has_loop = true;
     return run_at<Outcome>(std::move(moment), call);
   }
 }

@@ -55,7 +55,10 @@ class OwnSnapshot final : public rpc::Delegate {
 // A program may keep it long after its end, so it leaves the engine at that end.
 class OwnTransaction final : public rpc::TransactionDelegate {
  public:
-  explicit OwnTransaction(std::shared_ptr<Held<Transaction>> held) : held_(std::move(held)) {}
+  OwnTransaction(std::shared_ptr<Held<Transaction>> held, const TransactionOptions& options)
+      : held_(std::move(held)) {
+    usage.note_options(options);
+  }
 
   Result<Answer> run(const Call& call) override {
     if (call.method == Method::kRollback) {
@@ -65,6 +68,7 @@ class OwnTransaction final : public rpc::TransactionDelegate {
     if (call.method == Method::kConfirm) return Answer();
     ASHLAR_TRY(check());
     if (call.method != Method::kCommit) return execute(held_->object, call);
+    held_->object.require_durability(call.write.durability);
     return answer_of(std::exchange(*held_, nullptr)->object.commit());
   }
   rpc::Scan scan(const Call& call) override {
@@ -93,7 +97,7 @@ rpc::Scan OwnRoute::scan(const Call& call) {
 Result<Transaction> OwnRoute::begin(const TransactionOptions& options,
                                     const rpc::Attempt& attempt) {
   return rpc::delegating_transaction(std::make_shared<OwnTransaction>(
-      hold(DatabaseInternals::begin(*use_, options, attempt), gate_, &use_)));
+      hold(DatabaseInternals::begin(*use_, options, attempt), gate_, &use_), options));
 }
 
 Result<Snapshot> OwnRoute::snapshot() {

@@ -54,8 +54,7 @@ class RemoteTransaction final : public rpc::TransactionDelegate,
         queue_(may_queue ? std::make_shared<WriteQueue>() : nullptr),
         is_read_only_(options.read_only),
         age_limit_(options.age_limit) {
-    usage.is_read_only = options.read_only;
-    usage.has_immediate_uniqueness = options.immediate_uniqueness;
+    usage.note_options(options);
   }
 
   Result<Answer> run(const Call& call) override;

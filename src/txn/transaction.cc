@@ -88,6 +88,7 @@ Status check_prefix(Transaction& transaction, std::string_view prefix) {
 
 template <typename Range>
 Range hand_out_of(const Transaction& transaction, Range range) {
+  if (transaction.is_open()) rpc::usage_of(transaction).has_loop = true;
   return hand_out(std::move(range), rpc::usage_of(transaction).sink);
 }
 
@@ -124,12 +125,13 @@ Transaction::~Transaction() {
   if (state_ != nullptr || delegate_ != nullptr) rollback();
 }
 
-// What could never commit ends here, before a loop that feeds itself has filled the memory.
+// A loop that feeds itself ends at the commit limit. Without a loop, a transaction may exceed that
+// for a while.
 Status Transaction::admit_write() const {
   const TransactionUsage& usage = state_ != nullptr ? state_->usage() : rpc::usage_of(*this);
   if (usage.depth > 0 && usage.is_read_only) [[unlikely]]
     return Status::invalid_argument("the transaction is read-only");
-  if (state_ == nullptr || !state_->is_open()) return {};
+  if (!usage.has_loop || state_ == nullptr || !state_->is_open()) return {};
   const std::size_t limit = state_->commit_limit();
   const bool fits = state_->held_bytes() <= limit || state_->commit_bytes() <= limit;
   return fits ? Status() : refuse_growth(limit);

@@ -36,8 +36,7 @@ namespace {
 TransactionState::TransactionState(Engine& engine, const TransactionOptions& options,
                                    const WriteCompanionSource* source)
     : engine_(engine), options_(options), source_(source) {
-  usage_.is_read_only = options.read_only;
-  usage_.has_immediate_uniqueness = options.immediate_uniqueness;
+  usage_.note_options(options);
   hold_.owner = &options_.owner;
   engine_.hold_newest(lifetime_ns(), &hold_);
   snapshot_.emplace(hold_.sequence, nullptr);

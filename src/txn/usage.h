@@ -9,6 +9,7 @@
 
 #include "ashlar/options.h"
 #include "ashlar/status.h"
+#include "ashlar/transaction.h"
 
 namespace ashlar {
 
@@ -43,6 +44,10 @@ class InnerCalls {
 };
 
 struct TransactionUsage {
+  void note_options(const TransactionOptions& options) {
+    is_read_only = options.read_only;
+    has_immediate_uniqueness = options.immediate_uniqueness;
+  }
   // Lets the database close before the transaction is destroyed.
   void release_database() {
     if (sink != nullptr) sink = sink->shared_from_this();
@@ -56,6 +61,7 @@ struct TransactionUsage {
   bool is_read_only = false;  // or the innermost nested transaction is
   bool has_immediate_uniqueness = false;
   bool needs_disk = false;       // whatever its options say
+  bool has_loop = false;         // it has opened a range or query that shows its writes ahead
   bool has_bulk_change = false;  // an update_where or delete_where
 };
 

@@ -67,7 +67,9 @@ std::optional<Json> run_on_keys(Target& db, const Case& c, const Write& write,
     return left ? rounded_seconds(*left) : Json();
   }
   if (c.is("keys")) {
-    for (const std::string_view each : db.keys(prefix, scan...)) rows.push_back(each);
+    const KeyRange keys = db.keys(prefix, scan...);
+    for (const std::string_view each : keys) rows.push_back(each);
+    must(keys.status());
     return rows;
   }
   if (!c.is("get_many")) return std::nullopt;

@@ -151,7 +151,8 @@ def test_hints_change_neither_output_nor_exit_code(people):
 
 @pytest.mark.parametrize("line", [
     "keys u:*", "keys *", "prefix u:%", "count u:*", "find u:* where age > 1", "group u:* by age",
-    "distinct u:* age", "del u:1 u:*", "delete u:*", 'db.keys("u:*")', "index create i on u:* fields age"])
+    "distinct u:* age", "del u:1 u:*", "delete u:* where true",
+    'db.keys("u:*")', "index create i on u:* fields age"])
 def test_a_pattern_is_refused(people, line):
     before = people("keys").out
     done = people(stdin=line, code=2)

@@ -89,15 +89,8 @@ Status check_stopped_jobs(Session& session, const Arguments& arguments, const Qu
   return {};
 }
 
-// As in SQL, a change without `where` means all documents.
-Result<QueryText> parse_change(std::string_view command, const Arguments& arguments) {
-  ASHLAR_TRY_ASSIGN(QueryText query, parse_query(command, arguments[0]));
-  if (!query.has_filter) query.filter = "true";
-  return query;
-}
-
 Outcome update(Session& session, const Arguments& arguments) {
-  ASHLAR_TRY_ASSIGN(QueryText query, parse_change("update", arguments));
+  ASHLAR_TRY_ASSIGN(QueryText query, parse_query("update", arguments[0]));
   ASHLAR_TRY(check_stopped_jobs(session, arguments, query));
   if (wants_batches(arguments)) return change_in_batches(session, arguments, query, query.update);
   std::string inserted;
@@ -121,7 +114,7 @@ Outcome update(Session& session, const Arguments& arguments) {
 }
 
 Outcome delete_matching(Session& session, const Arguments& arguments) {
-  ASHLAR_TRY_ASSIGN(QueryText query, parse_change("delete", arguments));
+  ASHLAR_TRY_ASSIGN(QueryText query, parse_query("delete", arguments[0]));
   if (wants_batches(arguments)) return change_in_batches(session, arguments, query, std::nullopt);
   QueryWatch watch("delete");
   query.options.progress = watch.progress();

@@ -7,6 +7,7 @@ import pytest
 from hypothesis import settings, strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
+import ashlar
 from support import SCALE
 from targets import Target
 
@@ -80,6 +81,10 @@ class Model(RuleBasedStateMachine):
 
     @rule(start=prefixes, stop=prefixes, reverse=st.booleans(), limit=limits)
     def range(self, start, stop, reverse, limit):
+        if reverse and stop and self.entries(stop, start) and start.encode() > stop.encode():
+            with pytest.raises(ashlar.InvalidArgumentError, match="lower bound first"):
+                self.db.range(start, stop, reverse=True, limit=limit)
+            return
         expected = self.entries(start, stop)[::-1 if reverse else 1][:limit]
         assert list(self.db.range(start, stop, reverse=reverse, limit=limit)) == expected
 

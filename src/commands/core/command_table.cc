@@ -119,7 +119,7 @@ void CommandTable::declare(std::string_view group, CommandSpec spec) {
   static_cast<CommandSpec&>(command) = std::move(spec);
   command.flags = with_implied_flags(command.flags, is_for_cluster());
   if (command.has(kClusterOnly) && !is_for_cluster()) command.handler = nullptr;
-  command.in_cluster = &handlers_of(command.cluster.role);
+  command.in_cluster = &handlers_of(is_for_cluster() ? command.cluster.role : ClusterRole::kNone);
   if (command.cluster.role != ClusterRole::kNone && is_for_cluster()) {
     command.handler = [role = command.in_cluster, own = std::move(command.handler)](Call& call) {
       return role->wrapper ? role->wrapper(own, call) : own(call);
