@@ -2,6 +2,7 @@
 
 #include <ranges>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/job_keys.h"
@@ -52,8 +53,16 @@ Status flush_database(Store& store, int database) {
 Status flush_names(Store& store, int database, std::string_view from, std::string_view to) {
   // An index drops all its entries with one range tombstone only if no document is left outside the
   // deleted range. So the keys that begin with FF FF, which are few, go before the others.
-  const bool spares = spares_job_keys(from, to) &&
-                      (!store.is_local() || store.transaction().engine().may_have_job_records());
+  bool spares = spares_job_keys(from, to);
+  if (spares && store.is_local()) {
+    spares = store.transaction().engine().may_have_job_records();
+  } else if (std::exchange(spares, false)) {
+    ASHLAR_TRY(
+        store.for_each_key(0, kJobKeyPrefix, kJobKeysEnd, [&](std::string_view) -> Result<bool> {
+          spares = true;
+          return false;
+        }));
+  }
   const std::vector<StoredRange> ranges =
       (spares ? shown_ranges_of : stored_ranges_of)(database, from, to);
   for (const StoredRange& range : std::views::reverse(ranges))

@@ -73,7 +73,7 @@ def test_clients_that_wait_for_a_quorum_delay_no_others(make_cluster):
 
 def delete_documents_slowly(node, holder):
     """Locks "doc:" for two seconds of CPU time. The caller reads the reply."""
-    holder.send("EVAL", "redis.call('ASH.DELETE', 'doc:', '') "
+    holder.send("EVAL", "redis.call('ASH.DELETE', 'doc:', '{}') "
                 "redis.log(redis.LOG_WARNING, 'looping') "
                 "local goal = os.clock() + 2 while os.clock() < goal do end return 1", 0)
     wait_until(lambda: "looping" in node.log.read_text())

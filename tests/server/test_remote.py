@@ -199,7 +199,7 @@ class Twins:
             codes[name] = self.run(stdin=script)[0]
             if name == "keys":
                 assert self.run("import", "-", "--json", stdin=PEOPLE)[0] == 0
-        assert codes == {"keys": 0, "ranges": 0, "queries": 0, "indexes": 1, "transactions": 2}
+        assert codes == {"keys": 0, "ranges": 2, "queries": 0, "indexes": 1, "transactions": 2}
 
     def compare_failures(self):
         for line in FAILURES:

@@ -278,7 +278,7 @@ def test_nodes_with_different_icu_form_a_cluster_without_collation(make_cluster,
         assert client("SET", key, json.dumps({"name": name})) == "OK"
     for node in cluster.nodes:
         expect_refusal(ask(node, *CREATE_COLLATED), "ICU", "250.1")
-    by_name = "", "SORTBY", "name", "COLLATION", "en", "LIMIT", 1
+    by_name = "{}", "SORTBY", "name", "COLLATION", "en", "LIMIT", 1
 
     def check_sorting():
         assert client("ASH.FIND", "{a}", *by_name, "KEYSONLY")[1] == [b"{a}1"]

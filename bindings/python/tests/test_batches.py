@@ -221,7 +221,8 @@ def test_a_change_beyond_one_commit_names_the_option_and_works_with_it(tmp_path,
             db.update_where("d:", {}, grow)
         assert str(error.value).count("in_batches (CLI: --in-batches)") == 1
         if mode == "server":
-            assert "--in-batches" in str(server.connect()("ASH.UPDATE", "d:", "", json.dumps(grow)))
+            reply = server.connect()("ASH.UPDATE", "d:", "{}", json.dumps(grow))
+            assert "--in-batches" in str(reply)
         assert db.update_where("d:", {}, grow, in_batches=True) == COUNT // 10
         assert add(db, "text exists") == COUNT // 10 == db.count_where("d:", "n = 1")
 
