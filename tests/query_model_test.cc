@@ -131,6 +131,8 @@ class QueryModel {
     bool fits = true;
     for (auto& [key, document] : changed) fits = fits && update.apply(&document);
     const auto count = database_->update_where(prefix, filter.to_text(), update.to_json());
+    // The Python tests have a model of that refusal.
+    fits = fits && !count.status().message().contains("would spare none");
     if (fits) {
       ASSERT_OK(count);
       ASSERT_EQ(*count, changed.size());

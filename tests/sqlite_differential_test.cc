@@ -168,6 +168,7 @@ class Differential {
     const TwoFilters filter = conjunction();
     if (random_.one_in(2)) {
       const auto deleted = database_->delete_where("", filter.ashlar, {});
+      if (deleted.status().message().contains("would spare none")) return;  // unlike SQLite
       ASSERT_OK(deleted);
       ASSERT_EQ(*deleted,
                 static_cast<uint64_t>(sqlite_.change("DELETE FROM docs WHERE " + filter.sql)))
@@ -175,6 +176,7 @@ class Differential {
     } else {
       const std::string value = std::to_string(random_.below(9));
       const auto updated = database_->update_where("", filter.ashlar, "{\"n\": " + value + "}");
+      if (updated.status().message().contains("would spare none")) return;
       ASSERT_OK(updated);
       ASSERT_EQ(*updated, static_cast<uint64_t>(
                               sqlite_.change("UPDATE docs SET json = json_set(json, '$.n', " +

@@ -11,6 +11,7 @@ namespace ashlar {
 namespace {
 
 constexpr std::size_t kMaximumShownBytes = 100;
+constexpr std::size_t kShortestWord = 4;
 
 // Node's sublevels end with '!'.
 bool is_separator(char byte) {
@@ -37,7 +38,8 @@ std::optional<std::string_view> stem_of_pattern(std::string_view prefix) {
   if (stem.ends_with(":.")) stem.remove_suffix(1);  // a regular expression
   const bool is_segment = stem.empty() || is_separator(stem.back());
   const bool follows_word =
-      stem.size() >= 4 && std::ranges::all_of(stem.substr(stem.size() - 4), is_letter);
+      stem.size() >= kShortestWord && stem.size() <= kMaximumShownBytes &&
+      std::ranges::all_of(stem.substr(stem.size() - kShortestWord), is_letter);
   const bool is_pattern =
       rest.empty() ? is_segment || follows_word
                    : is_segment && rest.size() > 1 && is_separator(rest[0]) && rest[0] != '!';
@@ -56,7 +58,12 @@ Status check_pattern(std::string_view prefix, const KeyProbe& probe) {
   ASHLAR_TRY_ASSIGN(const bool is_literal, probe(prefix, end_of_prefix(prefix)));
   if (is_literal) return {};
   ASHLAR_TRY_ASSIGN(const bool differs, probe(*stem, end_of_prefix(*stem)));
-  return differs ? refuse_pattern(*stem) : Status();
+  if (!differs) return {};
+  // Among hashes, such a short prefix comes by chance. No text starts with these bytes.
+  if (stem->size() < kShortestWord &&
+      (probe("", " ").value_or(false) || probe("\x7f", "\xc2").value_or(false)))
+    return {};
+  return refuse_pattern(*stem);
 }
 
 Status check_deleted_pattern(std::string_view key, const KeyProbe& probe) {

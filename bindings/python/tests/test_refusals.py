@@ -114,6 +114,11 @@ def test_a_key_may_have_a_wildcard(db):
     assert db.count("acl:") == db.count("role:") == 1
 
 
+def test_every_first_byte_of_a_hash_is_a_prefix(db):
+    db.raw.update({bytes([first, 7]): b"" for first in (1, 58, 200)})
+    assert [db.raw.count(prefix) for prefix in (b"*", b"%", b":*")] == [0] * 3
+
+
 def test_a_map_of_hosts_takes_names_with_dots(db):
     db["h"] = {}
     db.patch("h", {"gone.example.org": None, "Price incl. VAT": None})
@@ -197,7 +202,7 @@ def test_a_server_refuses_alike(target, db):
     for words, command in [
             ("is missing", ["ASH.DELETE", "p:", ""]),
             ("spare none", ["ASH.DELETE", "p:", 'n != "1"']),
-            ("spare none", ["ASH.UPDATE", "p:", 'n != "1"', "{}", "LIMIT", 1]),
+            ("spare none", ["ASH.UPDATE", "p:", 'n != "1"', "{}", "LIMIT", 2]),
             ("no paths", ["ASH.UPDATE", "p:", "{}", '{"a.b": 1}']),
             ("by itself", ["ASH.FIND", "p:", "", "WITHOUT", "n, zip"]),
             ("nocase", ["ASH.INDEX", "CREATE", "i", "PREFIX", "p:", "FIELD", "lower(zip)"]),
