@@ -122,7 +122,7 @@ def compare_queries(twins, rounds):
     for _ in range(rounds):
         where = rng.choice(FILTERS)
         twins.same_pages(*random_find(rng), "PLAN", "scan")
-        twins.same_pages("ASH.RANGE", f"user:{rng.randrange(10)}", rng.choice(["", "user:7"]),
+        twins.same_pages("ASH.RANGE", f"user:{rng.randrange(8)}", rng.choice(["", "user:7"]),
                          *rng.choice([(), ("REV",), ("KEYSONLY",)]), "LIMIT", 37)
         twins.same("ASH.COUNT", "user:", where, "SKIP", rng.choice([0, 50]),
                    *rng.choice([(), ("LIMIT", 30)]))

@@ -111,6 +111,9 @@ def test_ranges_follow_a_model(client, database):
         if rng.random() < 0.5:
             command.append("rev")
             keys.reverse()
+            if command[0] == "ASH.RANGE" and end and any(end <= key < first for key in model):
+                assert_error(client(*command), "lower bound first")
+                continue
         command += ["LIMIT", rng.choice([1, 3, 100])]
         assert all_pages(client, *command, "KEYSONLY") == keys, command
         assert pairs(all_pages(client, *command)) == [(key, model[key]) for key in keys], command
@@ -157,6 +160,7 @@ def check_queries(client, rng, users):
 def change_users(client, rng, users):
     text, holds = random_filter(rng)
     keys = sorted((key for key in users if holds(users[key])), key=lambda key: users[key]["id"])
+    text = text or "{}"
     if rng.random() < 0.4:
         assert client("ASH.DELETE", "user:", text, "SORTBY", "id", "LIMIT", 2) == len(keys[:2])
         for key in keys[:2]:
