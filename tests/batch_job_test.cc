@@ -112,18 +112,11 @@ Names names_in(const EntryRange& range) {
 
 // Compares each range between the bounds with `keys`, which are in ascending order.
 void expect_ranges(const Database& database, const Names& keys) {
-  const Names bounds{"",
-                     "a",
-                     "ashlar:job:",
-                     "ashlar:job:k",
-                     "ashlar:job;",
-                     "d1",
-                     "\xff\xff"
-                     "1"};
+  const Names bounds{"", "a", "ashlar:job:", "ashlar:job:k", "ashlar:job;", "d1", "\xff\xffz"};
   for (const std::string& from : bounds) {
     for (const std::string& to : bounds) {
       if ((!to.empty() && to <= from) || has_only_job_keys(from, to)) continue;
-      SCOPED_TRACE(from + " to " + to);
+      SCOPED_TRACE(testing::Message() << from << " to " << to);
       Names expected = keys;
       std::erase_if(expected, [&](const std::string& key) {
         return key < from || (!to.empty() && key >= to);
@@ -146,7 +139,7 @@ TEST(BatchJobTest, RangesCountsAndFeedsSkipItsRecord) {
   for (const std::string& key : keys) ASSERT_OK(database->set(key, "{}"));
   ChangeFeed feed = database->changes().value();
   ASSERT_OK(update_where_in_batches(*database, "d", "{}", kAddOne, {"j"}));
-  const ChangeSet first = feed.next({}).value().value();
+  const ChangeSet first = feed.next({}).value().value_or(ChangeSet());
   EXPECT_EQ(first.changes.size(), 2U);
   expect_ranges(*database, keys);
   ASSERT_OK(database->compact());

@@ -25,7 +25,7 @@ namespace {
 
 constexpr int kValuesPerType = 60;
 
-enum class Level : int8_t { kLow = -1, kHigh = 1 };
+enum class Level : int8_t { kLow = -1, kMiddle = 0, kHigh = 1 };
 
 // Makes random values, and notes whether one of them is beyond JSON.
 class Values {
@@ -158,9 +158,11 @@ class ValueProperties : public testing::Test {
         continue;
       }
       db_.set("alone", value);
-      EXPECT_TRUE(db_.get<T>("alone").value() == value) << *db_.get("alone");
+      EXPECT_TRUE(db_.get<T>("alone") == std::make_optional<T>(value))
+          << db_.get("alone").value_or(Json());
       db_.set(key, {{"v", value}});
-      EXPECT_TRUE(db_.get_path<T>(key, "v").value() == value) << *db_.get(key);
+      EXPECT_TRUE(db_.get_path<T>(key, "v") == std::make_optional<T>(value))
+          << db_.get(key).value_or(Json());
       stored.push_back(value);
     }
     EXPECT_GT(stored.size(), 0U);

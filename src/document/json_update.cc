@@ -19,7 +19,7 @@ namespace {
 
 // For operations that compare each element several times.
 constexpr std::size_t kStepsToOrderValue = 4;
-constexpr std::size_t kMaximumShownBytes = 100;
+constexpr std::size_t kMaximumShownMemberBytes = 100;
 
 // A name with a dot is meant literally if the document has it, or has others like it, as a map of
 // hosts does, and nothing at the start of that path.
@@ -40,7 +40,7 @@ Status refuse_paths(const JsonValue& patch, const JsonValue& document) {
         member.value.is_null() || name.contains(' ') || name.ends_with('.') ||
         (document.is_object() && std::ranges::any_of(document.as_object(), is_dotted));
     if (may_be_literal && document.find(start_of(name)) == nullptr) continue;
-    const std::string shown = utf8_or_printable(name.substr(0, kMaximumShownBytes));
+    const std::string shown = utf8_or_printable(name.substr(0, kMaximumShownMemberBytes));
     return Status::invalid_argument(std::string(R"(a merge patch has no paths: write {"$set": {")")
                                         .append(shown)
                                         .append(R"(": ...}}. For a field of that name, set $[')")

@@ -144,7 +144,8 @@ class Check {
   }
 
   Status check_misreading(const std::optional<Misreading>& misreading) const {
-    const FilterNodePtr literal = misreading ? having_field(misreading->name) : nullptr;
+    if (!misreading) return {};
+    const FilterNodePtr literal = having_field(misreading->name);
     if (literal == nullptr) return {};
     std::vector<FilterNodePtr> parts;
     for (const std::string& part : misreading->parts) parts.push_back(having_field(part));

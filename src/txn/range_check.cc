@@ -10,7 +10,7 @@
 namespace ashlar {
 namespace {
 
-constexpr std::size_t kMaximumShownBytes = 100;
+constexpr std::size_t kMaximumStemBytes = 100;
 constexpr std::size_t kShortestWord = 4;
 
 // Node's sublevels end with '!'.
@@ -38,7 +38,7 @@ std::optional<std::string_view> stem_of_pattern(std::string_view prefix) {
   if (stem.ends_with(":.")) stem.remove_suffix(1);  // a regular expression
   const bool is_segment = stem.empty() || is_separator(stem.back());
   const bool follows_word =
-      stem.size() >= kShortestWord && stem.size() <= kMaximumShownBytes &&
+      stem.size() >= kShortestWord && stem.size() <= kMaximumStemBytes &&
       std::ranges::all_of(stem.substr(stem.size() - kShortestWord), is_letter);
   const bool is_pattern =
       rest.empty() ? is_segment || follows_word
@@ -49,7 +49,7 @@ std::optional<std::string_view> stem_of_pattern(std::string_view prefix) {
 Status refuse_pattern(std::string_view stem) {
   return Status::invalid_argument(
       "keys and prefixes are literal, without wildcards; the prefix of those keys is '" +
-      printable(stem.substr(0, kMaximumShownBytes)) + "'");
+      printable(stem.substr(0, kMaximumStemBytes)) + "'");
 }
 
 Status check_pattern(std::string_view prefix, const KeyProbe& probe) {

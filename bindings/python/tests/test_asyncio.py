@@ -14,7 +14,6 @@ from support import SCALE, TIMEOUT_SECONDS, run_python
 from targets import Target
 
 
-
 def in_loop(test):
     @functools.wraps(test)
     def run(**fixtures):
