@@ -223,6 +223,7 @@ Status Transaction::del_range(Text from, Text to) {
   }
   ASHLAR_TRY(admit_write());
   ASHLAR_TRY(check_range(from, to));
+  ASHLAR_TRY(state_->usable());  // the engine may be gone
   return state_->all_or_nothing([&]() -> Status {
     for (const StoredRange& part : state_->engine().deleted_parts(from, to)) {
       const StoredRanges ranges = stored_ranges(part.from, part.to);
