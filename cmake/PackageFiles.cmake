@@ -37,7 +37,7 @@ function(add_console_notices root)
     message(FATAL_ERROR "The console's npm packages are missing. To pack a server without the "
       "console, configure with -DASHLAR_CONSOLE=OFF.")
   endif()
-  foreach(library preact uplot)
+  foreach(library diff preact uplot)
     configure_file(${node_modules}/${library}/LICENSE
       ${root}/usr/share/doc/ashlar-server/third-party/${library} COPYONLY)
   endforeach()

@@ -11,15 +11,17 @@ function explain(thrown: unknown): Error {
   return asError(thrown);
 }
 
-export function Login({ hasExpired }: { hasExpired: boolean }) {
-  const [user, setUser] = useState("default");
+export function Login({ hasExpired, lastUser }: { hasExpired: boolean; lastUser?: string }) {
+  const [user, setUser] = useState(lastUser ?? "default");
   const [password, setPassword] = useState("");
   const [error, setError] = useState<Error>();
   const [isBusy, setBusy] = useState(false);
   useEffect(() => {
+    const { title } = document;
     document.title = "Log in · Ashlar";
     if (document.activeElement === document.body)
       document.querySelector<HTMLElement>("[type=password]")?.focus();
+    return () => void (document.title = title);
   }, []);
 
   const submit = async () => {

@@ -1,4 +1,5 @@
 import { render } from "preact";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { resumeSession, session } from "./lib/http";
 import { useLoad } from "./lib/load";
 import { applyTheme } from "./lib/theme";
@@ -22,13 +23,36 @@ function Connecting() {
   );
 }
 
+/** Hides an open dialog until the user has logged in again. Escape gives that dialog up. */
+function LoginCover({ user }: { user: string }) {
+  const cover = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => {
+    const dialog = cover.current;
+    dialog?.showModal();
+    dialog?.querySelector<HTMLElement>("[type=password]")?.focus();
+    // Closing returns the focus to the dialog below.
+    return () => dialog?.close();
+  }, []);
+  const giveUp = () => {
+    if (session.value.state === "out") session.set({ state: "out", hasExpired: true });
+  };
+  return (
+    <dialog ref={cover} class="cover" aria-label="Log in" onClose={giveUp}>
+      <Login hasExpired lastUser={user} />
+    </dialog>
+  );
+}
+
 function Console() {
   const current = session.use();
   if (current.state === "unknown") return <Connecting />;
-  return current.state === "out" ? (
-    <Login hasExpired={current.hasExpired} />
-  ) : (
-    <Shell {...current} />
+  const account = current.state === "in" ? current : current.interrupted;
+  if (!account) return <Login hasExpired={current.state === "out" && current.hasExpired} />;
+  return (
+    <>
+      <Shell key={account.user} {...account} />
+      {current.state === "out" && <LoginCover user={account.user} />}
+    </>
   );
 }
 

@@ -76,6 +76,9 @@ export function Shell(account: { user: string; hasToken: boolean }) {
   const isUp = isReachable.use();
   const main = useRef<HTMLElement>(null);
   const active = VIEWS.find(({ title }) => pathOf(title) === current.view) ?? VIEWS[0];
+  // The link to another view leads to where the user has left it.
+  const places = useRef<Record<string, Route["parameters"]>>({}).current;
+  places[active.title] = current.parameters;
   const isOverview = active === VIEWS[0];
 
   // The samples also notice a lost server, in views that load nothing.
@@ -105,7 +108,10 @@ export function Shell(account: { user: string; hasToken: boolean }) {
         </div>
         <nav aria-label="Views">
           {VIEWS.map((view) => (
-            <a href={link(pathOf(view.title))} aria-current={view === active ? "page" : undefined}>
+            <a
+              href={link(pathOf(view.title), view === active ? {} : places[view.title])}
+              aria-current={view === active ? "page" : undefined}
+            >
               <Icon name={view.icon} />
               {view.title}
             </a>

@@ -23,12 +23,14 @@ export interface Place {
 
 export interface Check {
   command: Command;
-  /** The reply as asBytes() gives it, or null. */
+  /** The reply, or its only element, as asBytes() gives it; or null. */
   expected: Bytes | null;
   /** What to tell the user about any other reply. */
   problem: string;
   /** Whether the user may look at the other reply, and overwrite it. */
   canOverwrite?: boolean;
+  /** Turns a reply into the text that the user sees. */
+  readable?: (reply: Bytes) => Bytes;
 }
 
 export interface Change {
@@ -64,7 +66,7 @@ for number, step in ipairs(steps) do
   if type(reply) == 'table' and reply.err then return reply end
   if step.expected ~= 'w' then
     local wanted = step.expected ~= '-' and step.expected:sub(2)
-    if type(reply) == 'table' then reply = reply.ok end
+    if type(reply) == 'table' then reply = reply.ok or reply[1] end
     if wanted and reply and (type(reply) == 'number' or step[1] == 'ZSCORE') then
       wanted, reply = tonumber(wanted), tonumber(reply)
     end
@@ -83,7 +85,8 @@ function scriptArguments({ checks, writes }: Change): Argument[] {
 
 function compare(checks: Check[], replies: Reply[], wereApplied: boolean) {
   checks.forEach((check, i) => {
-    const found = checked(replies[i]) === null ? null : asBytes(replies[i]);
+    const [reply = checked(replies[i])] = asArray(replies[i]);
+    const found = reply === null ? null : asBytes(reply);
     const isSame =
       found && check.expected ? equal(found, check.expected) : found === check.expected;
     if (!isSame) throw new Conflict(check, found, wereApplied);

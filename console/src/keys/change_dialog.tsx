@@ -1,49 +1,58 @@
-import { useState } from "preact/hooks";
-import { Dialog, type DialogProps } from "../ui/dialog";
-import { Stored } from "../ui/stored";
+import { useRef } from "preact/hooks";
+import type { Bytes } from "../lib/bytes";
+import { Dialog, type DialogProps, Question } from "../ui/dialog";
 import { announce } from "../ui/toast";
-import { type Change, Conflict, apply, type Place } from "./change";
+import { type Change, type Check, Conflict, apply, type Place } from "./change";
+import { Difference } from "./difference";
 
-const SHOWN_BYTES = 2000;
-
-interface Props extends Omit<DialogProps, "action"> {
+interface Props extends Omit<DialogProps, "action" | "onClose"> {
   /** May throw, to refuse the form's content. */
-  prepare: () => [Place, Change];
+  prepare: (accepted: Question[]) => [Place, Change] | Promise<[Place, Change]>;
   confirmation: string;
   onDone: (place: Place) => void;
+  /** `isStale` says that the page behind the dialog lacks another client's change. */
+  onClose: (isStale: boolean) => void;
 }
 
-/** A dialog for one change. After a conflict it shows the other value, and offers to go on. */
-export function ChangeDialog({ prepare, confirmation, onDone, children, ...dialog }: Props) {
-  const [conflict, setConflict] = useState<Conflict>();
-  const canOverwrite = conflict?.check.canOverwrite && !conflict.wasApplied;
+function detailsOf({ expected, readable = (reply) => reply }: Check, found: Bytes | null) {
+  if (!found || !expected)
+    return <i>It has been removed or has expired, and its expiry with it.</i>;
+  return (
+    <>
+      <strong>
+        What the other client has <del>removed</del> and <ins>added</ins>
+      </strong>
+      <Difference from={readable(expected)} to={readable(found)} />
+    </>
+  );
+}
 
-  const action = async () => {
-    const [place, { checks, writes }] = prepare();
-    const accepted = checks.map((check) =>
-      conflict && canOverwrite && check.canOverwrite
-        ? { ...check, expected: conflict.found }
-        : check,
+/** A dialog for one change. After a conflict it shows the other change, and offers to go on. */
+export function ChangeDialog({ prepare, confirmation, onDone, onClose, ...dialog }: Props) {
+  const isStale = useRef(false);
+  const action = async (accepted: Question[]) => {
+    const [place, change] = await prepare(accepted);
+    const seen = accepted
+      .map(({ cause }) => cause)
+      .filter((cause) => cause instanceof Conflict)
+      .at(-1);
+    const checks = change.checks.map((check) =>
+      seen && check.canOverwrite ? { ...check, expected: seen.found } : check,
     );
     try {
-      await apply(place, { checks: accepted, writes });
+      await apply(place, { ...change, checks });
     } catch (error) {
-      if (error instanceof Conflict) setConflict(error);
-      throw error;
+      if (!(error instanceof Conflict)) throw error;
+      isStale.current = true;
+      if (!error.check.canOverwrite) throw error;
+      // After a second conflict, the difference still starts from what the user has loaded.
+      const check = change.checks[checks.indexOf(error.check)];
+      const choice = error.wasApplied ? undefined : `${dialog.verb} anyway`;
+      throw new Question(error.message, choice, detailsOf(check, error.found), error);
     }
+    isStale.current = false;
     announce(confirmation);
     onDone(place);
   };
-
-  return (
-    <Dialog {...dialog} verb={canOverwrite ? `${dialog.verb} anyway` : dialog.verb} action={action}>
-      {children}
-      {conflict && (canOverwrite || conflict.wasApplied) && (
-        <div class="theirs">
-          <strong>The other client's version</strong>
-          {conflict.found ? <Stored value={conflict.found} limit={SHOWN_BYTES} /> : <i>removed</i>}
-        </div>
-      )}
-    </Dialog>
-  );
+  return <Dialog {...dialog} action={action} onClose={() => onClose(isStale.current)} />;
 }

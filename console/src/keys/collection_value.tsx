@@ -3,9 +3,9 @@ import { type Bytes, fromEscaped, head, toEscaped } from "../lib/bytes";
 import { CommandError, chunks, run } from "../lib/commands";
 import { size } from "../lib/format";
 import { HttpError } from "../lib/http";
-import { useLoad } from "../lib/load";
-import { Button, Field, Form, Pager } from "../ui/controls";
+import { Button, Field, Form } from "../ui/controls";
 import { Table } from "../ui/layout";
+import { Pager, usePages } from "../ui/pager";
 import { Await, Empty } from "../ui/states";
 import { Stored } from "../ui/stored";
 import type { Collection, Row } from "./collections";
@@ -68,18 +68,11 @@ interface Props {
 }
 
 export function CollectionValue({ summary, kind, canWrite, onChanged }: Props) {
-  const [positions, setPositions] = useState([kind.start]);
   const [typed, setTyped] = useState("");
   const [wanted, setWanted] = useState("");
   const [open, setOpen] = useState<{ old?: Row; removes?: boolean }>();
-  const position = positions[positions.length - 1];
-  const page = useLoad(
-    () => readRows(summary, kind, position, wanted),
-    [summary, position, wanted],
-    {
-      keepsData: true,
-    },
-  );
+  const read = (position: string) => readRows(summary, kind, position, wanted);
+  const { loaded, steps } = usePages(kind.start, read, [summary, wanted]);
 
   const [one, many] = kind.noun;
   const findLabel = `Find by ${kind.idColumn === "Index" ? "index" : (kind.idColumn ?? one)}`;
@@ -113,7 +106,11 @@ export function CollectionValue({ summary, kind, canWrite, onChanged }: Props) {
     setTyped(text);
     if (text === "") setWanted("");
   };
-  const dialog = { summary, kind, onDone: onChanged, onClose: () => setOpen(undefined) };
+  const onClose = (isStale: boolean) => {
+    setOpen(undefined);
+    if (isStale) onChanged();
+  };
+  const dialog = { summary, kind, onDone: onChanged, onClose };
 
   return (
     <>
@@ -134,29 +131,22 @@ export function CollectionValue({ summary, kind, canWrite, onChanged }: Props) {
           </Button>
         )}
       </div>
-      <Await loaded={page}>
-        {({ rows, next }) => (
+      <Await loaded={loaded}>
+        {({ rows, next, index }) => (
           <>
             {rows.length === 0 ? (
               <Empty icon="search" title={wanted ? `No such ${one}` : `No ${many} here`} />
             ) : (
               <Table
+                key={index}
                 label={many}
                 columns={columns}
                 rows={rows.map((row) => [...cellsOf(kind, row), canWrite && buttons(row)])}
               />
             )}
-            {!wanted && (next !== undefined || positions.length > 1) && (
-              <Pager
-                of={many}
-                onPrevious={positions.length > 1 && (() => setPositions(positions.slice(0, -1)))}
-                onNext={
-                  next !== undefined &&
-                  next !== position &&
-                  (() => setPositions([...positions, next]))
-                }
-              >
-                Page {positions.length}
+            {!wanted && (next !== undefined || index > 0) && (
+              <Pager of={many} steps={steps}>
+                Page {index + 1}
               </Pager>
             )}
           </>

@@ -1,7 +1,7 @@
 // How each kind of collection is read in pages and changed.
 import { type Bytes, decode, equal, toHex, utf8 } from "../lib/bytes";
-import { type Command, type Reply, asArray, asBytes, asText, chunks } from "../lib/commands";
-import { type Change, type Check, isUnchanged } from "./change";
+import { type Command, type Reply, asArray, asBytes, asText, chunks, run } from "../lib/commands";
+import { type Change, type Check, type Place, isUnchanged } from "./change";
 
 export interface Row {
   /** The index in a list, or the ID in a stream. */
@@ -23,7 +23,7 @@ export interface Collection {
   page(key: Bytes, position: string, count: number): Reading;
   find(key: Bytes, wanted: Bytes): Reading;
   add(key: Bytes, cells: Bytes[]): Change;
-  edit?(key: Bytes, old: Row, cells: Bytes[]): Change;
+  edit?(place: Place, old: Row, cells: Bytes[]): Change | Promise<Change>;
   remove(key: Bytes, old: Row): Change;
 }
 
@@ -90,7 +90,17 @@ const hash: Collection = {
     checks: [isAbsent("field", ["HEXISTS", key, field], utf8("0"))],
     writes: [["HSET", key, field, value]],
   }),
-  edit: (key, old, cells) => replaceNamed(hash, key, old, cells),
+  // HSET removes a field's expiry, and a new name has none.
+  async edit({ database, key }, old, cells) {
+    const command = ["HPEXPIRETIME", key, "FIELDS", 1, old.cells[0]];
+    const [expiresAt] = asArray(await run(command, database)).map(asText);
+    const { checks, writes } = replaceNamed(hash, key, old, cells);
+    const problem =
+      "Another client has just changed the expiry of this field. Save again to keep it.";
+    if (Number(expiresAt) > 0)
+      writes[0] = ["HSETEX", key, "PXAT", expiresAt, "FIELDS", 1, ...cells];
+    return { checks: [...checks, { command, expected: utf8(expiresAt), problem }], writes };
+  },
   remove: (key, { cells: [field, value] }) => ({
     checks: [isUnchanged("field", ["HGET", key, field], value)],
     writes: [["HDEL", key, field]],
@@ -111,7 +121,7 @@ const set: Collection = {
     checks: [isAbsent("member", ["SISMEMBER", key, member], utf8("0"))],
     writes: [["SADD", key, member]],
   }),
-  edit: (key, old, cells) => replaceNamed(set, key, old, cells),
+  edit: ({ key }, old, cells) => replaceNamed(set, key, old, cells),
   remove: (key, { cells: [member] }) => ({
     checks: [
       {
@@ -135,7 +145,7 @@ const zset: Collection = {
     checks: [isAbsent("member", ["ZSCORE", key, member])],
     writes: [["ZADD", key, score, member]],
   }),
-  edit: (key, old, cells) => replaceNamed(zset, key, old, cells),
+  edit: ({ key }, old, cells) => replaceNamed(zset, key, old, cells),
   remove: (key, { cells: [member, score] }) => ({
     checks: [isUnchanged("score", ["ZSCORE", key, member], score)],
     writes: [["ZREM", key, member]],
@@ -163,7 +173,7 @@ const list: Collection = {
     }),
   ],
   add: (key, [value]) => ({ checks: [], writes: [["RPUSH", key, value]] }),
-  edit: (key, old, [value]) => ({
+  edit: ({ key }, old, [value]) => ({
     checks: [isInPlace(key, old)],
     writes: [["LSET", key, old.id ?? "", value]],
   }),

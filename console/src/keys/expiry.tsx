@@ -1,10 +1,11 @@
 import { useState } from "preact/hooks";
-import type { Bytes } from "../lib/bytes";
+import { type Bytes, decode, utf8 } from "../lib/bytes";
 import type { Command } from "../lib/commands";
+import { date } from "../lib/format";
 import { Field, Select } from "../ui/controls";
-import { hasType } from "./change";
+import { hasType, isUnchanged } from "./change";
 import { ChangeDialog } from "./change_dialog";
-import type { EditProps } from "./summary";
+import type { EditProps, Summary } from "./summary";
 
 const UNIT_MS = { seconds: 1000, minutes: 60_000, hours: 3_600_000, days: 86_400_000 };
 type Unit = keyof typeof UNIT_MS;
@@ -50,32 +51,46 @@ export const ExpiryField = ({
   </div>
 );
 
+function expiryText(expiresAt: Bytes): Bytes {
+  const unixMs = Number(decode(expiresAt));
+  return utf8(unixMs < 0 ? "No expiry" : `Expires ${date(unixMs)}`);
+}
+
+function timeLeft({ ttlMs, loadedAtMs }: Summary): Expiry {
+  const seconds = Math.max(Math.ceil((loadedAtMs + ttlMs - Date.now()) / 1000), 0);
+  return ttlMs < 0 ? NO_EXPIRY : { ...NO_EXPIRY, amount: String(seconds) };
+}
+
 export function ExpiryDialog({ summary, ...dialog }: EditProps) {
-  const { key, type, ttlMs, expiresAt } = summary;
-  const [expiry, setExpiry] = useState(
-    ttlMs < 0 ? NO_EXPIRY : { ...NO_EXPIRY, amount: String(Math.ceil(ttlMs / 1000)) },
-  );
+  // The check must be about what the dialog showed, even if a newer summary arrives.
+  const [{ key, type, expiresAt, initial }] = useState({ ...summary, initial: timeLeft(summary) });
+  const [expiry, setExpiry] = useState(initial);
+  const isEdited =
+    expiry.amount.trim() !== initial.amount ||
+    (expiry.unit !== initial.unit && initial !== NO_EXPIRY);
   const isSame = {
-    command: ["PEXPIRETIME", key],
-    expected: expiresAt,
-    problem: "Another client has changed the expiry since it was loaded.",
+    ...isUnchanged("expiry", ["PEXPIRETIME", key], expiresAt),
+    canOverwrite: isEdited,
+    readable: expiryText,
   };
   return (
     <ChangeDialog
       title="Change expiry"
       verb="Save"
-      confirmation="Expiry saved"
+      confirmation={isEdited ? "Expiry saved" : "The expiry is unchanged"}
       prepare={() => [
         summary,
         {
           checks: [hasType(key, type), isSame],
-          writes: [expiryCommand(key, expiry) ?? ["PERSIST", key]],
+          writes: isEdited ? [expiryCommand(key, expiry) ?? ["PERSIST", key]] : [],
         },
       ]}
       {...dialog}
     >
       <ExpiryField value={expiry} onChange={setExpiry} />
-      <p class="muted">Leave it empty to keep the key until it is deleted.</p>
+      <p class="muted">
+        A new time counts from saving. Leave it empty to keep the key until it is deleted.
+      </p>
     </ChangeDialog>
   );
 }

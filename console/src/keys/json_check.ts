@@ -1,8 +1,9 @@
 // Asks before a value that is meant as a document is saved in a form that queries would skip.
-import { useState } from "preact/hooks";
 import { type Bytes, decode } from "../lib/bytes";
 import { documentProblem, looksLikeContainer } from "../lib/json";
-import { type Draft, bytesOf } from "./bytes_field";
+import { Question } from "../ui/dialog";
+
+const CHOICE = "Save as text";
 
 function problemOf(bytes: Bytes): string | null {
   const text = decode(bytes);
@@ -11,19 +12,14 @@ function problemOf(bytes: Bytes): string | null {
 
 const beginsAsJson = (bytes: Bytes) => looksLikeContainer(new TextDecoder().decode(bytes));
 
-/** check() throws once for each such draft. `isAsking` says that the next call will pass. */
-export function useJsonCheck(draft: Draft, old?: Bytes) {
-  const [questioned, setQuestioned] = useState<Draft>();
-  const check = () => {
-    const bytes = bytesOf(draft);
-    // Text such as "[INFO] started" was no document before either.
-    const isMeant = old && beginsAsJson(old) ? problemOf(old) === null : beginsAsJson(bytes);
-    const problem = isMeant && questioned !== draft && problemOf(bytes);
-    if (!problem) return;
-    setQuestioned(draft);
-    throw new Error(
-      `Not a valid JSON document: ${problem}. Save it as text, which queries and indexes skip?`,
-    );
-  };
-  return { check, isAsking: questioned === draft };
+/** Throws a Question, unless the user has accepted it. */
+export function checkJson(accepted: Question[], bytes: Bytes, old?: Bytes) {
+  // Text such as "[INFO] started" was no document before either.
+  const isMeant = old && beginsAsJson(old) ? problemOf(old) === null : beginsAsJson(bytes);
+  const problem = isMeant && problemOf(bytes);
+  if (!problem || accepted.some(({ choice }) => choice === CHOICE)) return;
+  throw new Question(
+    `Not a valid JSON document: ${problem}. Save it as text, which queries and indexes skip?`,
+    CHOICE,
+  );
 }

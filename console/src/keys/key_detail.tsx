@@ -66,6 +66,8 @@ const DeleteDialog = ({ summary, ...dialog }: EditProps) => (
 interface Props {
   place: Place;
   canWrite: boolean;
+  /** The key is read again when this changes. */
+  revision: number;
   listLink: string;
   groupsLink: string;
   onChanged: () => void;
@@ -73,8 +75,16 @@ interface Props {
 }
 
 /** Make a new one for each key. */
-export function KeyDetail({ place, canWrite, listLink, groupsLink, onChanged, onDeleted }: Props) {
-  const loaded = useLoad(() => readSummary(place), []);
+export function KeyDetail({
+  place,
+  canWrite,
+  revision,
+  listLink,
+  groupsLink,
+  onChanged,
+  onDeleted,
+}: Props) {
+  const loaded = useLoad(() => readSummary(place), [revision], { keepsData: true });
   const [open, setOpen] = useState<"expiry" | "delete">();
   const title = useRef<HTMLHeadingElement>(null);
   // In a narrow window this replaces the list, which had the focus.
@@ -82,9 +92,9 @@ export function KeyDetail({ place, canWrite, listLink, groupsLink, onChanged, on
     if (!(document.activeElement as HTMLElement | null)?.offsetParent) title.current?.focus();
   }, []);
 
-  const changed = () => {
-    loaded.reload();
-    onChanged();
+  const onClose = (isStale: boolean) => {
+    setOpen(undefined);
+    if (isStale) onChanged();
   };
   const body = (summary: Summary) => {
     if (summary.type === "none") {
@@ -95,8 +105,8 @@ export function KeyDetail({ place, canWrite, listLink, groupsLink, onChanged, on
       );
     }
     const kind = COLLECTIONS[summary.type];
-    const value = { summary, canWrite, onChanged: changed };
-    const dialog = { summary, onClose: () => setOpen(undefined) };
+    const value = { summary, canWrite, onChanged };
+    const dialog = { summary, onClose };
     return (
       <>
         <Facts summary={summary} groupsLink={groupsLink} />
@@ -105,7 +115,7 @@ export function KeyDetail({ place, canWrite, listLink, groupsLink, onChanged, on
         ) : (
           <StringValue {...value} />
         )}
-        {open === "expiry" && <ExpiryDialog onDone={changed} {...dialog} />}
+        {open === "expiry" && <ExpiryDialog onDone={onChanged} {...dialog} />}
         {open === "delete" && <DeleteDialog onDone={onDeleted} {...dialog} />}
       </>
     );

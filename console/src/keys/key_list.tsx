@@ -6,6 +6,14 @@ import { useLoad } from "../lib/load";
 import { Icon } from "../ui/icon";
 import { Stored } from "../ui/stored";
 
+// A long name is cut this far after the part that it shares with a neighbour.
+const DISTINCT_BYTES = 120;
+
+function sharedLength(key: Bytes, other?: Bytes): number {
+  const length = key.findIndex((byte, i) => byte !== other?.[i]);
+  return length < 0 ? key.length : length;
+}
+
 async function readTraits(database: number, keys: Bytes[]) {
   const commands = keys.flatMap((key) => [
     ["TYPE", key],
@@ -45,6 +53,7 @@ export function KeyList({ database, keys, selected, linkTo }: Props) {
     <ul class="key-list" aria-label="Keys" onKeyDown={move}>
       {names.map((name, i) => {
         const { type = "", ttlMs = -1 } = traits?.get(name) ?? {};
+        const shared = Math.max(...[i - 1, i + 1].map((j) => sharedLength(keys[i], keys[j])));
         return (
           <li key={name}>
             <a
@@ -53,7 +62,7 @@ export function KeyList({ database, keys, selected, linkTo }: Props) {
               aria-current={name === selected}
               onFocus={() => setFocused(name)}
             >
-              <Stored value={keys[i]} />
+              <Stored value={keys[i]} limit={shared + DISTINCT_BYTES} />
               {ttlMs >= 0 && (
                 <span class="ttl">
                   <Icon name="clock" />

@@ -1,7 +1,7 @@
 import { type Bytes, toEscaped } from "../lib/bytes";
 import { asArray, asBytes, asText, run } from "../lib/commands";
 
-export const PAGE_KEYS = 50;
+const PAGE_KEYS = 50;
 // SCAN returns short pages to a user who may see few keys. The search then pauses after this time.
 const SEARCH_MS = 600;
 const MOST_EXAMINED = 20_000;
@@ -9,9 +9,10 @@ const GLOB_BYTES = new Set(Array.from("*?[]\\", (character) => character.charCod
 const [BACKSLASH, STAR] = [92, 42];
 
 export interface KeyPage {
+  index: number;
   first: number;
   keys: Bytes[];
-  hasNext: boolean;
+  next?: number;
   /** The search paused before the page was full. */
   isPartial: boolean;
 }
@@ -48,11 +49,13 @@ export class KeyScan {
       count = Math.min(count * 4, MOST_EXAMINED);
     }
     const lastPage = Math.max(Math.ceil(this.keys.size / PAGE_KEYS) - 1, 0);
-    const first = (this.cursor === null ? Math.min(number, lastPage) : number) * PAGE_KEYS;
+    const index = this.cursor === null ? Math.min(number, lastPage) : number;
+    const first = index * PAGE_KEYS;
     return {
+      index,
       first,
       keys: [...this.keys.values()].slice(first, first + PAGE_KEYS),
-      hasNext: this.keys.size > first + PAGE_KEYS,
+      next: this.keys.size > first + PAGE_KEYS ? index + 1 : undefined,
       isPartial: this.cursor !== null && this.keys.size < wanted,
     };
   }

@@ -1,17 +1,17 @@
-import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { type Bytes, fromEscaped, toEscaped } from "../lib/bytes";
 import { count } from "../lib/format";
-import { useLoad } from "../lib/load";
 import { type Route, link, navigate } from "../lib/route";
 import { isCluster, isReplica, serverInfo } from "../lib/server";
 import { GroupsView } from "../streams/groups_view";
-import { Button, Field, Form, Pager, Select } from "../ui/controls";
+import { Button, Field, Form, Select } from "../ui/controls";
 import { Badge, Page } from "../ui/layout";
+import { Pager, usePages } from "../ui/pager";
 import { Await, Empty } from "../ui/states";
 import { DeletePrefixDialog } from "./delete_prefix";
 import { KeyDetail } from "./key_detail";
 import { KeyList } from "./key_list";
-import { type KeyPage, KeyScan, PAGE_KEYS } from "./key_scan";
+import { type KeyPage, KeyScan } from "./key_scan";
 import { NewKeyDialog } from "./new_key";
 import { PrefixTree } from "./prefix_tree";
 
@@ -30,10 +30,9 @@ interface BrowserProps {
 
 function KeyPages({ database, prefix, selected, revision, linkTo }: BrowserProps) {
   const scan = useMemo(() => new KeyScan(database, fromEscaped(prefix)), [revision]);
-  const [number, setNumber] = useState(0);
-  const loaded = useLoad(() => scan.page(number), [scan, number], { keepsData: true });
+  const { loaded, steps } = usePages(0, (index: number) => scan.page(index), [scan]);
 
-  const show = ({ first, keys, hasNext, isPartial }: KeyPage) => (
+  const show = ({ first, keys, isPartial }: KeyPage) => (
     <>
       {keys.length > 0 ? (
         <KeyList key={first} database={database} keys={keys} selected={selected} linkTo={linkTo} />
@@ -50,11 +49,7 @@ function KeyPages({ database, prefix, selected, revision, linkTo }: BrowserProps
       )}
       {isPartial && <Button onClick={loaded.reload}>Search further</Button>}
       {(keys.length > 0 || first > 0) && (
-        <Pager
-          of="keys"
-          onPrevious={first > 0 && (() => setNumber(first / PAGE_KEYS - 1))}
-          onNext={hasNext && (() => setNumber(first / PAGE_KEYS + 1))}
-        >
+        <Pager of="keys" steps={steps}>
           {keys.length > 0 && `Keys ${count(first + 1)}–${count(first + keys.length)}`}
         </Pager>
       )}
@@ -63,26 +58,44 @@ function KeyPages({ database, prefix, selected, revision, linkTo }: BrowserProps
   return <Await loaded={loaded}>{show}</Await>;
 }
 
-function PrefixField({ prefix, onChange }: { prefix: string; onChange: (prefix: string) => void }) {
+interface PrefixProps {
+  prefix: string;
+  onChange: (prefix: string) => void;
+  onDelete: ((prefix: Bytes) => void) | false;
+}
+
+/** The list follows the typed prefix after a pause, or as soon as the user turns to something else. */
+function PrefixBar({ prefix, onChange, onDelete }: PrefixProps) {
   const [typed, setTyped] = useState(prefix);
+  const commit = () => typed !== prefix && onChange(typed);
   useLayoutEffect(() => setTyped(prefix), [prefix]);
-  useEffect(() => {
-    if (typed === prefix) return;
-    const timer = setTimeout(() => onChange(typed), TYPING_PAUSE_MS);
+  useLayoutEffect(() => {
+    const timer = setTimeout(commit, TYPING_PAUSE_MS);
     return () => clearTimeout(timer);
-  }, [typed, prefix]);
+  });
   return (
-    <Form class="grow" onSubmit={() => onChange(typed)}>
-      <Field
-        label="Key prefix"
-        hidesLabel
-        type="search"
-        placeholder="Key prefix"
-        data-search
-        value={typed}
-        onChange={setTyped}
-      />
-    </Form>
+    <div class="toolbar">
+      <Form class="grow" onSubmit={commit}>
+        <Field
+          label="Key prefix"
+          hidesLabel
+          type="search"
+          placeholder="Key prefix"
+          data-search
+          value={typed}
+          onChange={setTyped}
+          onBlur={commit}
+        />
+      </Form>
+      {onDelete && (
+        <Button
+          icon="trash"
+          label="Delete all keys with this prefix"
+          isDisabled={typed === ""}
+          onClick={() => onDelete(fromEscaped(typed))}
+        />
+      )}
+    </div>
   );
 }
 
@@ -165,20 +178,11 @@ function KeyBrowser({
           />
         </section>
         <section class="card key-browser" aria-label="Key browser">
-          <div class="toolbar">
-            <PrefixField
-              prefix={prefix}
-              onChange={(typed) => navigate(linkWith({ prefix: typed || undefined }))}
-            />
-            {canWrite && (
-              <Button
-                icon="trash"
-                label="Delete all keys with this prefix"
-                isDisabled={prefix === ""}
-                onClick={() => setDeleting({ database, prefix: fromEscaped(prefix) })}
-              />
-            )}
-          </div>
+          <PrefixBar
+            prefix={prefix}
+            onChange={(typed) => navigate(linkWith({ prefix: typed || undefined }))}
+            onDelete={canWrite && ((typed) => setDeleting({ database, prefix: typed }))}
+          />
           <KeyPages
             key={`${database} ${prefix}`}
             {...{ database, prefix, selected, revision }}
@@ -196,7 +200,7 @@ function KeyBrowser({
           <KeyDetail
             key={`${database} ${selected}`}
             place={{ database, key: fromEscaped(selected) }}
-            {...{ canWrite, listLink }}
+            {...{ canWrite, listLink, revision }}
             groupsLink={linkWith({ show: "groups" })}
             onChanged={refresh}
             onDeleted={deleted}

@@ -20,11 +20,11 @@ export function RowDialog({
   ...dialog
 }: EditProps & { kind: Collection; old?: Row }) {
   const [drafts, setDrafts] = useState(() => draftsOf(kind, old?.cells));
-  const prepare = () => {
+  const prepare = async () => {
     const cells = drafts.map(bytesOf);
     return guarded(
       summary,
-      (old && kind.edit?.(summary.key, old, cells)) ?? kind.add(summary.key, cells),
+      (old && (await kind.edit?.(summary, old, cells))) ?? kind.add(summary.key, cells),
     );
   };
   return (

@@ -2,13 +2,15 @@ import { useState } from "preact/hooks";
 import type { Bytes } from "../lib/bytes";
 import { asBytes, asNumber, run, runAll } from "../lib/commands";
 import { count, size } from "../lib/format";
-import { asError, useLoad } from "../lib/load";
-import { Button, Pager } from "../ui/controls";
+import { asError } from "../lib/load";
+import { Button } from "../ui/controls";
+import type { Question } from "../ui/dialog";
+import { Pager, usePages } from "../ui/pager";
 import { Await, Problem } from "../ui/states";
 import { BytesField, bytesOf, draftOf } from "./bytes_field";
 import { type Change, type Place, hasType, isUnchanged } from "./change";
 import { ChangeDialog } from "./change_dialog";
-import { useJsonCheck } from "./json_check";
+import { checkJson } from "./json_check";
 import type { EditProps, Summary } from "./summary";
 import { ValueText } from "./value_text";
 
@@ -17,17 +19,17 @@ const MOST_EDITED_BYTES = 1 << 20;
 
 function EditDialog({ summary, old, ...dialog }: EditProps & { old: Bytes }) {
   const [draft, setDraft] = useState(() => draftOf(old, true));
-  const json = useJsonCheck(draft, old);
   const { key } = summary;
-  const prepare = (): [Place, Change] => {
-    json.check();
+  const prepare = (accepted: Question[]): [Place, Change] => {
+    const bytes = bytesOf(draft);
+    checkJson(accepted, bytes, old);
     const checks = [hasType(key, "string"), isUnchanged("value", ["GET", key], old)];
-    return [summary, { checks, writes: [["SET", key, bytesOf(draft), "KEEPTTL"]] }];
+    return [summary, { checks, writes: [["SET", key, bytes, "KEEPTTL"]] }];
   };
   return (
     <ChangeDialog
       title="Edit value"
-      verb={json.isAsking ? "Save as text" : "Save"}
+      verb="Save"
       confirmation="Value saved"
       isWide
       prepare={prepare}
@@ -38,13 +40,21 @@ function EditDialog({ summary, old, ...dialog }: EditProps & { old: Bytes }) {
   );
 }
 
-async function readPart({ database, key }: Summary, offset: number) {
+async function readPart({ database, key, length: known }: Summary, wanted: number) {
+  const offset = wanted < known ? wanted : 0;
   const reads = [
     ["GETRANGE", key, offset, offset + PART_BYTES - 1],
     ["STRLEN", key],
   ];
   const [part, length] = await runAll(reads, database);
-  return { offset, bytes: asBytes(part), length: asNumber(length) };
+  const next = offset + PART_BYTES < asNumber(length) ? offset + PART_BYTES : undefined;
+  return {
+    offset,
+    bytes: asBytes(part),
+    length: asNumber(length),
+    next,
+    index: offset / PART_BYTES,
+  };
 }
 
 async function readWhole({ database, key }: Summary): Promise<Bytes> {
@@ -57,11 +67,9 @@ async function readWhole({ database, key }: Summary): Promise<Bytes> {
 
 export function StringValue(props: { summary: Summary; canWrite: boolean; onChanged: () => void }) {
   const { summary } = props;
-  const [wantedOffset, setOffset] = useState(0);
   const [edited, setEdited] = useState<Bytes>();
   const [error, setError] = useState<Error>();
-  const start = wantedOffset < summary.length ? wantedOffset : 0;
-  const part = useLoad(() => readPart(summary, start), [summary, start], { keepsData: true });
+  const { loaded, steps } = usePages(0, (offset: number) => readPart(summary, offset), [summary]);
   // The editor starts from the current value, since the one on show may be old or partial.
   const edit = () => {
     setError(undefined);
@@ -71,7 +79,7 @@ export function StringValue(props: { summary: Summary; canWrite: boolean; onChan
   return (
     <>
       {error && <Problem error={error} />}
-      <Await loaded={part}>
+      <Await loaded={loaded}>
         {({ offset, bytes, length }) => {
           const isWhole = offset === 0 && length <= PART_BYTES && bytes.length === length;
           return (
@@ -84,11 +92,7 @@ export function StringValue(props: { summary: Summary; canWrite: boolean; onChan
                 )}
               </ValueText>
               {!isWhole && (
-                <Pager
-                  of="part"
-                  onPrevious={offset > 0 && (() => setOffset(offset - PART_BYTES))}
-                  onNext={offset + PART_BYTES < length && (() => setOffset(offset + PART_BYTES))}
-                >
+                <Pager of="part" steps={steps}>
                   Bytes {count(offset + 1)}–{count(offset + bytes.length)} of {count(length)}
                 </Pager>
               )}
@@ -101,7 +105,10 @@ export function StringValue(props: { summary: Summary; canWrite: boolean; onChan
           summary={summary}
           old={edited}
           onDone={props.onChanged}
-          onClose={() => setEdited(undefined)}
+          onClose={(isStale) => {
+            setEdited(undefined);
+            if (isStale) props.onChanged();
+          }}
         />
       )}
     </>

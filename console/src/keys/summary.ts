@@ -18,7 +18,7 @@ export interface Summary extends Place {
 export interface EditProps {
   summary: Summary;
   onDone: () => void;
-  onClose: () => void;
+  onClose: (isStale: boolean) => void;
 }
 
 export async function readSummary({ database, key }: Place): Promise<Summary> {

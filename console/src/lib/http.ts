@@ -5,10 +5,16 @@ const TOKEN_KEY = "ashlar-token";
 // The server gives a pipeline 30 s.
 const TIMEOUT_MS = 35_000;
 
+interface Account {
+  user: string;
+  hasToken: boolean;
+}
+
 export type Session =
   | { state: "unknown" }
-  | { state: "out"; hasExpired: boolean }
-  | { state: "in"; user: string; hasToken: boolean };
+  /** `interrupted` has a dialog open, which stays for the case that the same user logs in again. */
+  | { state: "out"; hasExpired: boolean; interrupted?: Account }
+  | ({ state: "in" } & Account);
 
 export const session = new Store<Session>({ state: "unknown" });
 export const isReachable = new Store(true);
@@ -70,7 +76,10 @@ async function exchange(path: string, body: unknown, timeoutMs: number, stop?: A
 
 function endSession(hasExpired: boolean) {
   sessionStorage.removeItem(TOKEN_KEY);
-  if (session.value.state !== "out") session.set({ state: "out", hasExpired });
+  const old = session.value;
+  const isEditing = hasExpired && old.state === "in" && document.querySelector("dialog") !== null;
+  if (old.state !== "out")
+    session.set({ state: "out", hasExpired, interrupted: isEditing ? old : undefined });
 }
 
 /** A POST if there is a body. Returns the response's text, or throws. */

@@ -1,7 +1,7 @@
 // Loading and polling. Nothing is requested while the tab is hidden.
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { isDenied } from "./commands";
-import { Unreachable } from "./http";
+import { LoginRequired, Unreachable, session } from "./http";
 
 const RETRY_MS = 1000;
 
@@ -34,7 +34,7 @@ function repeatWhileVisible(step: () => Promise<number | undefined>): () => void
   };
 }
 
-interface Options {
+export interface LoadOptions {
   /** The pause between two loads. Without it there is one. */
   periodMs?: number;
   /** Old data stays until that of new inputs arrives, so that controls keep the focus. */
@@ -42,13 +42,13 @@ interface Options {
 }
 
 /**
- * Calls `load` when `inputs` change. It tries again while the server is unreachable, and stops
- * polling if the user lacks the permission.
+ * Calls `load` when `inputs` change. It tries again while the server is unreachable or wants a
+ * login, and stops polling if the user lacks the permission.
  */
 export function useLoad<T>(
   load: () => Promise<T>,
   inputs: unknown[],
-  options: Options = {},
+  options: LoadOptions = {},
 ): Loaded<T> {
   const { periodMs, keepsData } = options;
   const subject = useMemo(() => ({}), inputs);
@@ -60,12 +60,14 @@ export function useLoad<T>(
   useLayoutEffect(() => {
     let isCurrent = true;
     const end = repeatWhileVisible(async () => {
+      if (session.value.state === "out") return RETRY_MS;
       try {
         const data = await latestLoad.current();
         if (isCurrent) setResult({ subject, data });
         return periodMs;
       } catch (thrown) {
         const error = asError(thrown);
+        if (error instanceof LoginRequired) return RETRY_MS;
         if (isCurrent)
           setResult((old) => ({ ...(old.subject === subject && old), subject, error }));
         if (error instanceof Unreachable) return RETRY_MS;

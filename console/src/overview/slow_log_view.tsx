@@ -67,8 +67,11 @@ const rowOf = ({ timeMs, micros, command, address, name }: ReturnType<typeof ent
 ];
 
 function ThresholdDialog(props: { micros: number; onDone: () => void; onClose: () => void }) {
-  const [text, setText] = useState(props.micros < 0 ? "" : String(props.micros / 1000));
+  const [initial] = useState(props.micros < 0 ? "" : String(props.micros / 1000));
+  const [text, setText] = useState(initial);
   const action = async () => {
+    // Another client may have set a threshold meanwhile.
+    if (text.trim() === initial) return announce("Nothing was changed");
     const isOff = text.trim() === "";
     if (!isOff && !(Number(text) >= 0)) throw new Error("Give a number of milliseconds from 0.");
     await run(["CONFIG", "SET", THRESHOLD, isOff ? -1 : Math.round(Number(text) * 1000)]);

@@ -4,7 +4,7 @@ import { run } from "../lib/commands";
 import { Checkbox, Field } from "../ui/controls";
 import { Dialog } from "../ui/dialog";
 import { announce } from "../ui/toast";
-import { orderedFields } from "./query";
+import { orderedFields } from "./fields";
 
 export function NewIndexDialog({ onDone, onClose }: { onDone: () => void; onClose: () => void }) {
   const [form, setForm] = useState({ name: "", prefix: "", fields: "", where: "", collation: "" });
@@ -18,7 +18,7 @@ export function NewIndexDialog({ onDone, onClose }: { onDone: () => void; onClos
   const create = async () => {
     await run([
       ...["ASH.INDEX", "CREATE", form.name, "PREFIX", fromEscaped(form.prefix)],
-      ...(await orderedFields("FIELD", form.fields)),
+      ...(await orderedFields("FIELD", form.prefix, form.fields)),
       ...(isUnique ? ["UNIQUE"] : []),
       ...(isSparse ? ["SPARSE"] : []),
       ...(form.where ? ["WHERE", form.where] : []),
@@ -44,7 +44,11 @@ export function NewIndexDialog({ onDone, onClose }: { onDone: () => void; onClos
       />
       <div class="row">
         <Field label="Only where" placeholder="all documents" {...field("where")} />
-        <Field label="Collation" placeholder="byte order" {...field("collation")} />
+        <Field
+          label="Collation"
+          placeholder="byte order; nocase ignores case"
+          {...field("collation")}
+        />
       </div>
       <Checkbox
         label="Unique: refuse two documents with the same values"

@@ -9,11 +9,11 @@ import {
   chunks,
   run,
 } from "../lib/commands";
-import { request } from "../lib/http";
 import { members } from "../lib/json";
+import { checkPath, eachItem, orderedFields } from "./fields";
 
 const MOST_COLUMNS = 40;
-const AGGREGATE = /^(count|sum|avg|min|max)(?:\s*\((.*)\)|\s+(.+))?$/i;
+const AGGREGATE = /^(count|sum|avg|min|max)(?:\s*\((.*)\)|\s+(.+?))??(?:\s+as\s+(\w+))?$/i;
 
 export const BLANK_QUERY = {
   mode: "Find",
@@ -27,44 +27,33 @@ export const BLANK_QUERY = {
 };
 export type Query = typeof BLANK_QUERY;
 
-interface Arguments {
-  filter?: string;
-  sort?: string;
-}
-
-interface Checked {
-  /** The parser's message with its line breaks, which an error reply cannot have. */
-  problem: string | null;
-  /** Each path with ASC or DESC. */
-  sort?: [string, string][];
-}
-
-/** Has the server read the arguments. */
-export const check = async (given: Arguments) =>
-  JSON.parse(await request("filter", { filter: "", ...given })) as Checked;
-
-const fieldsOf = async (text: string) => (text && (await check({ sort: text })).sort) || [];
-
-/** With SORTBY, "age desc, name" gives SORTBY age DESC SORTBY name ASC. */
-export const orderedFields = async (keyword: string, text: string): Promise<Argument[]> =>
-  (await fieldsOf(text)).flatMap((field) => [keyword, ...field]);
-
-function aggregate(item: string): Argument[] {
-  const [, name = "", inBrackets, afterSpace] = AGGREGATE.exec(item) ?? [];
-  if (name.toLowerCase() === "count") return ["COUNT"];
-  const field = inBrackets ?? afterSpace;
+async function aggregate({ prefix }: Query, item: string): Promise<Argument[]> {
+  const [, name = "", inBrackets, afterSpace, alias] = AGGREGATE.exec(item) ?? [];
+  const field = (inBrackets ?? afterSpace ?? "").trim();
+  const naming = alias ? ["AS", alias] : [];
+  if (name.toLowerCase() === "count") {
+    if (["", "*", "1"].includes(field)) return ["COUNT", ...naming];
+    throw new Error(
+      `Cannot compute "${item}": count takes no field. To count the documents that have one, ` +
+        `use count with a filter such as: ${field.split(" ").at(-1)} is not null`,
+    );
+  }
   if (!field)
     throw new Error(`Cannot compute "${item}". Use count, or sum, avg, min or max with a field.`);
-  return [name, field.trim()];
+  await checkPath(prefix, field);
+  return [name, field, ...naming];
 }
 
-const each = async (keyword: string, text: string, suffix = "") =>
-  (await fieldsOf(text)).flatMap(([path]) => [keyword, path + suffix]);
+const each = (keyword: string, { prefix }: Query, text: string, suffix = "") =>
+  eachItem(text, async (path) => {
+    await checkPath(prefix, path);
+    return [keyword, path.endsWith(suffix) ? path : path + suffix];
+  });
 const targetOf = (query: Query) => [fromEscaped(query.prefix), query.filter];
 
 const findOptions = async (query: Query) => [
-  ...(await orderedFields("SORTBY", query.sort)),
-  ...(await each("FIELD", query.fields)),
+  ...(await orderedFields("SORTBY", query.prefix, query.sort)),
+  ...(await each("FIELD", query, query.fields)),
   ...["LIMIT", query.limit],
 ];
 
@@ -74,8 +63,8 @@ async function commandOf(query: Query): Promise<Command> {
   return [
     "ASH.GROUP",
     ...targetOf(query),
-    ...(await each("BY", query.by, counts ? "[*]" : "")),
-    ...(await fieldsOf(counts ? "count" : query.compute)).flatMap(([item]) => aggregate(item)),
+    ...(await each("BY", query, query.by, counts ? "[*]" : "")),
+    ...(await eachItem(counts ? "" : query.compute, (item) => aggregate(query, item))),
     "LIMIT",
     query.limit,
   ];
@@ -86,7 +75,7 @@ export interface Result {
   omittedColumns: number;
   /** The cells are JSON texts. A group has no key. */
   rows: { key?: Bytes; cells: Map<string, string> }[];
-  next: Bytes | null;
+  next?: Bytes;
 }
 
 const cellsOf = (json: string) => members(json) ?? new Map([["$", json]]);
@@ -108,7 +97,7 @@ export async function readResult(query: Query, after: Bytes | null): Promise<Res
     columns,
     omittedColumns: names.length - columns.length,
     rows,
-    next: token === null ? null : asBytes(token),
+    next: token === null ? undefined : asBytes(token),
   };
 }
 

@@ -1,15 +1,18 @@
-import { useLayoutEffect, useState } from "preact/hooks";
+import { useLayoutEffect } from "preact/hooks";
 import { type Bytes, toEscaped } from "../lib/bytes";
 import { isDenied } from "../lib/commands";
 import { plural } from "../lib/format";
+import { useKept } from "../lib/kept";
 import { useLoad } from "../lib/load";
 import { type Route, link, navigate } from "../lib/route";
-import { Button, Field, Form, Pager, Segments } from "../ui/controls";
+import { Button, Field, Form, Segments } from "../ui/controls";
 import { Card, Page, Table } from "../ui/layout";
+import { Pager, usePages } from "../ui/pager";
 import { Await, Empty, Notice, Problem } from "../ui/states";
 import { Stored, Visible } from "../ui/stored";
+import { check } from "./fields";
 import { PlanTable } from "./plan";
-import { BLANK_QUERY, type Query, type Result, check, readPlan, readResult } from "./query";
+import { BLANK_QUERY, type Query, type Result, readPlan, readResult } from "./query";
 
 const isNumber = (json = "0") => /^[-\d]/.test(json);
 
@@ -71,21 +74,15 @@ function PlanCard({ query }: { query: Query }) {
   );
 }
 
-function Outcome({ query }: { query: Query }) {
-  const [tokens, setTokens] = useState<Bytes[]>([]);
-  const loaded = useLoad(() => readResult(query, tokens.at(-1) ?? null), [tokens], {
-    keepsData: true,
-  });
+function Outcome({ query, name }: { query: Query; name: string }) {
+  const read = (after: Bytes | null) => readResult(query, after);
+  const { loaded, steps } = usePages(null, read, [], { keptAs: name });
   if (loaded.error && !isDenied(loaded.error))
     return <QueryProblem error={loaded.error} filter={query.filter} />;
-  const { next, rows = [], omittedColumns } = loaded.data ?? {};
+  const { index = 0, rows = [], omittedColumns } = loaded.data ?? {};
   const pager = loaded.data && (
-    <Pager
-      of="rows"
-      onPrevious={tokens.length > 0 && (() => setTokens(tokens.slice(0, -1)))}
-      onNext={next && next !== tokens.at(-1) ? () => setTokens([...tokens, next]) : false}
-    >
-      Page {tokens.length + 1}, {plural(rows.length, "row")}
+    <Pager of="rows" steps={steps}>
+      Page {index + 1}, {plural(rows.length, "row")}
     </Pager>
   );
   return (
@@ -105,17 +102,23 @@ function Outcome({ query }: { query: Query }) {
 
 export function QueryView({ parameters }: Route) {
   const asked = { ...BLANK_QUERY, ...parameters } as Query;
-  const [draft, setDraft] = useState(asked);
-  const [runs, setRuns] = useState(0);
-  useLayoutEffect(() => setDraft(asked), [parameters]);
+  const address = link("query", parameters);
+  const [form, setForm] = useKept("query form", { draft: asked, address, runs: 0 });
+  const { draft, runs } = form;
+  // The address of another query replaces what was typed.
+  useLayoutEffect(() => {
+    if (address !== form.address)
+      setForm({ draft: address === link("query") ? draft : asked, address, runs });
+  }, [address]);
+  const outcome = `${runs} ${address}`;
 
   const field = (name: keyof Query) => ({
     value: draft[name],
-    onChange: (value: string) => setDraft((old) => ({ ...old, [name]: value })),
+    onChange: (value: string) => setForm({ ...form, draft: { ...draft, [name]: value } }),
   });
   const submit = () => {
     navigate(link("query", Object.fromEntries(Object.entries(draft).filter(([, value]) => value))));
-    setRuns(runs + 1);
+    setForm({ ...form, runs: runs + 1 });
   };
 
   return (
@@ -168,7 +171,7 @@ export function QueryView({ parameters }: Route) {
         </div>
       </Form>
       {parameters.mode ? (
-        <Outcome key={`${runs} ${JSON.stringify(asked)}`} query={asked} />
+        <Outcome key={outcome} name={outcome} query={asked} />
       ) : (
         <div class="card">
           <Empty icon="search" title="Run a query to see its rows and plan">

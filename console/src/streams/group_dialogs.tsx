@@ -2,16 +2,16 @@
 import { useState } from "preact/hooks";
 import { BytesField, EMPTY_DRAFT, bytesOf } from "../keys/bytes_field";
 import type { Place } from "../keys/change";
-import type { Bytes } from "../lib/bytes";
+import { type Bytes, equal } from "../lib/bytes";
 import { type Command, type Reply, asArray, asBytes, chunks, run, write } from "../lib/commands";
 import { plural } from "../lib/format";
 import { useLoad } from "../lib/load";
 import { Field } from "../ui/controls";
-import { Dialog, type DialogProps } from "../ui/dialog";
+import { Dialog, type DialogProps, Question } from "../ui/dialog";
 import { Await } from "../ui/states";
 import { Stored } from "../ui/stored";
 import { announce } from "../ui/toast";
-import type { Consumer, Group, PendingEntry } from "./groups";
+import { type Consumer, type Group, type PendingEntry, readConsumers, readGroups } from "./groups";
 
 export interface Editing {
   place: Place;
@@ -20,15 +20,16 @@ export interface Editing {
 }
 
 interface CommandDialogProps extends Editing, Omit<DialogProps, "action"> {
-  /** May throw, to refuse the form's content. */
-  command: () => Command;
+  /** May throw, to refuse the form's content. Null if there is nothing to do. */
+  command: (accepted: Question[]) => Command | null | Promise<Command>;
   /** What to tell the user, or an Error, for a reply. */
   outcome: (reply: Reply) => string | Error;
 }
 
 function CommandDialog({ place, command, outcome, onDone, ...dialog }: CommandDialogProps) {
-  const action = async () => {
-    const result = outcome(await write(command(), place.database));
+  const action = async (accepted: Question[]) => {
+    const words = await command(accepted);
+    const result = words ? outcome(await write(words, place.database)) : "Nothing was changed";
     onDone();
     if (result instanceof Error) throw result;
     announce(result);
@@ -68,11 +69,15 @@ export function NewGroupDialog(editing: Editing) {
 
 export function PositionDialog({ group, ...editing }: Editing & { group: Group }) {
   const [id, setId] = useState(group.lastDelivered);
+  // The consumers may have moved on, so writing the old position would move the group back.
+  const isEdited = id.trim() !== group.lastDelivered;
   return (
     <CommandDialog
       title="Set position"
       verb="Save"
-      command={() => ["XGROUP", "SETID", editing.place.key, group.name, id.trim()]}
+      command={() =>
+        isEdited ? ["XGROUP", "SETID", editing.place.key, group.name, id.trim()] : null
+      }
       outcome={() => "Position saved"}
       {...editing}
     >
@@ -87,12 +92,29 @@ export function PositionDialog({ group, ...editing }: Editing & { group: Group }
 
 const pendingCount = (entries: number) => plural(entries, "pending entry", "pending entries");
 
+/** Asks again if a deletion would drop more pending entries than its dialog has named. */
+const deletion =
+  (shown: Group | Consumer, readAll: () => Promise<(Group | Consumer)[]>, command: Command) =>
+  async (accepted: Question[]) => {
+    const pending = (await readAll()).find(({ name }) => equal(name, shown.name))?.pending ?? 0;
+    if (pending <= shown.pending || accepted.length > 0) return command;
+    throw new Question(
+      `It now has ${pendingCount(pending)}. Nothing was deleted.`,
+      "Delete anyway",
+    );
+  };
+
 export const DeleteGroupDialog = ({ group, ...editing }: Editing & { group: Group }) => (
   <CommandDialog
     title="Delete group"
     verb="Delete"
     isDangerous
-    command={() => ["XGROUP", "DESTROY", editing.place.key, group.name]}
+    command={deletion(group, () => readGroups(editing.place), [
+      "XGROUP",
+      "DESTROY",
+      editing.place.key,
+      group.name,
+    ])}
     outcome={() => "Group deleted"}
     {...editing}
   >
@@ -112,7 +134,13 @@ export const DeleteConsumerDialog = ({
     title="Delete consumer"
     verb="Delete"
     isDangerous
-    command={() => ["XGROUP", "DELCONSUMER", editing.place.key, group, consumer.name]}
+    command={deletion(consumer, () => readConsumers(editing.place, group), [
+      "XGROUP",
+      "DELCONSUMER",
+      editing.place.key,
+      group,
+      consumer.name,
+    ])}
     outcome={(dropped) => `Consumer deleted, with ${pendingCount(Number(dropped))}`}
     {...editing}
   >

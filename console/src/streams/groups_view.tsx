@@ -7,9 +7,10 @@ import { count, duration } from "../lib/format";
 import { useLoad } from "../lib/load";
 import { type Route, link } from "../lib/route";
 import { isReplica, serverInfo } from "../lib/server";
-import { Button, Pager } from "../ui/controls";
+import { Button } from "../ui/controls";
 import { Icon } from "../ui/icon";
 import { Badge, Card, Page, Table } from "../ui/layout";
+import { Pager, usePages } from "../ui/pager";
 import { Await, Empty } from "../ui/states";
 import { Stored } from "../ui/stored";
 import {
@@ -122,10 +123,8 @@ function Consumers({ editing, revision, open, linkWith, group, owner }: GroupPro
 }
 
 function Pending({ editing, revision, open, linkWith, group, owner }: GroupProps) {
-  const [starts, setStarts] = useState(["-"]);
-  const start = starts[starts.length - 1];
-  const read = () => readPending(editing.place, group, start, owner);
-  const loaded = useLoad(read, [revision, start], POLLING);
+  const read = (start: string) => readPending(editing.place, group, start, owner);
+  const { loaded, steps } = usePages("-", read, [revision], POLLING);
   const rowOf = (entry: PendingEntry) => [
     idCell(entry.id),
     <Stored value={entry.consumer} />,
@@ -157,7 +156,7 @@ function Pending({ editing, revision, open, linkWith, group, owner }: GroupProps
       actions={owner && <a href={linkWith({ consumer: undefined })}>All consumers</a>}
     >
       <Await loaded={loaded}>
-        {({ entries, next }) => (
+        {({ entries, next, index }) => (
           <>
             {entries.length === 0 ? (
               <Empty icon="check" title="No pending entries" />
@@ -169,15 +168,9 @@ function Pending({ editing, revision, open, linkWith, group, owner }: GroupProps
                 rows={entries.map(rowOf)}
               />
             )}
-            {(next !== undefined || starts.length > 1) && (
-              <Pager
-                of="pending entries"
-                onPrevious={starts.length > 1 && (() => setStarts(starts.slice(0, -1)))}
-                onNext={
-                  next !== undefined && next !== start && (() => setStarts([...starts, next]))
-                }
-              >
-                Page {starts.length}
+            {(next !== undefined || index > 0) && (
+              <Pager of="pending entries" steps={steps}>
+                Page {index + 1}
               </Pager>
             )}
           </>

@@ -1,4 +1,5 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useKept } from "../lib/kept";
 import { asError } from "../lib/load";
 import { isCluster, isReplica, serverInfo } from "../lib/server";
 import { Button, Form } from "../ui/controls";
@@ -9,7 +10,7 @@ import { type Terminal, currentTerminal } from "./terminal";
 function Input({ terminal }: { terminal: Terminal }) {
   const running = terminal.running.use();
   const field = useRef<HTMLTextAreaElement>(null);
-  const [text, setText] = useState("");
+  const [text, setText] = useKept("command", "");
   // How far back the history is shown, and what was typed before.
   const [recalled, setRecalled] = useState({ steps: 0, draft: "" });
   const [error, setError] = useState<Error>();

@@ -141,23 +141,3 @@ export const Checkbox = (props: {
     {props.label}
   </label>
 );
-
-interface PagerProps {
-  of: string;
-  onPrevious: (() => void) | false;
-  onNext: (() => void) | false;
-  children: ComponentChildren;
-}
-
-export function Pager({ of, onPrevious, onNext, children }: PagerProps) {
-  const step = (icon: IconName, word: string, go: PagerProps["onNext"]) => (
-    <Button icon={icon} label={`${word} ${of}`} isDisabled={!go} onClick={() => go && go()} />
-  );
-  return (
-    <div class="pager">
-      <span aria-live="polite">{children}</span>
-      {step("left", "Previous", onPrevious)}
-      {step("right", "Next", onNext)}
-    </div>
-  );
-}
