@@ -365,6 +365,7 @@ TEST(ReplicaPowerCuts, LeaveTheOldDataOrAllThatWasAcknowledged) {
     after->record_history(false);
     const RunningServer server(after.get());
     ServerClient client(server.port());
+    ASSERT_EQ(client.call({"ROLE"}).elements.at(0).text, "slave");
     const uint64_t count = client.call({"GET", "count"}).number();
     ASSERT_TRUE(count + 1 == acknowledged.size() || acknowledged.at(count + 1) > crash.position());
     ASSERT_EQ(client.call({"STRLEN", "value"}).number(),

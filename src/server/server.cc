@@ -14,6 +14,7 @@
 #include "base/mutex.h"
 #include "commands/data/families.h"
 #include "commands/script/script_commands.h"
+#include "connect/folder_role.h"
 #include "env/posix/control_groups.h"
 #include "replication/folder_transfer.h"
 #include "server/access/users.h"
@@ -154,17 +155,14 @@ Status Server::Parts::open() {
     connect_replication();
     shard->writer->state().keys.open();
   }
+  const sharing::FolderRole last_role = sharing::role_of_folder(state.settings.dir);
   ASHLAR_TRY(listen());
   connect_hooks();
   state.controls.restore_settings();
   if (cluster != nullptr) {
     ASHLAR_TRY(cluster->start());
   } else {
-    if (state.settings.primary) {
-      ASHLAR_TRY(replication->follow(*state.settings.primary).status());
-    } else {
-      replication->raise_old_format();
-    }
+    replication->start(last_role == sharing::FolderRole::kReplica);
     sweeper = std::make_unique<Sweeper>(&state, shard);
   }
   write_url_file(state.settings);

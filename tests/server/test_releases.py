@@ -98,7 +98,7 @@ def test_an_older_primary_is_refused_by_name(server, client, proxy, start_replic
     proxy.edit = as_older_primary
     replica = start_replica(proxy, waits=False)
     error = wait_for_error(replica, "the primary runs release 0.5.0,")["master_link_error"]
-    assert ADVICE in error and ask(replica, "DBSIZE") == 0
+    assert ADVICE in error and ask(replica, "DBSIZE").startswith("LOADING")
     proxy.edit = None
     expect_equal(server, replica)
 

@@ -195,7 +195,7 @@ def test_the_link_needs_the_password(start_server, start_replica, tmp_path):
     wait_for_error(late, "NOAUTH")
     ask(late, "CONFIG", "SET", "masterauth", "guess")
     wait_for_error(late, "WRONGPASS")
-    assert ask(late, "DBSIZE") == 0
+    assert ask(late, "DBSIZE").startswith("LOADING")
     ask(late, "CONFIG", "SET", "masterauth", primary.password)
     flagged = start_replica(primary, "--primary-password-file", secret)
     alike = start_replica(primary, "--password-file", secret, waits=False)

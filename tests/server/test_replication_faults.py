@@ -119,7 +119,7 @@ def test_different_versions_are_named(server, client, proxy, start_replica, name
     replica = start_replica(proxy, waits=False)
     error = wait_for_error(replica, "not compatible")["master_link_error"]
     assert error.count(name.decode()) == 2 and error.count(name.decode() + "99") == 1
-    assert ask(replica, "DBSIZE") == 0
+    assert ask(replica, "DBSIZE").startswith("LOADING")
     proxy.edit = None
     expect_equal(server, replica)
 
@@ -176,7 +176,8 @@ def test_a_kill_while_a_copy_is_installed_leaves_one_whole_database(
             assert time.monotonic() < deadline
         time.sleep(generator.choice([0, generator.random() / 200]))
         other.kill()
-        assert len(set_aside(other.start())) == wanted.index(digest(other))
+        promote(other.start())  # it would otherwise take the copy again
+        assert len(set_aside(other)) == wanted.index(digest(other))
         expect_sound(other)
         other.kill()
         shutil.rmtree(other.folder)

@@ -1,6 +1,7 @@
 """Promotion, FAILOVER, and servers whose histories differ."""
 import json
 import os
+import shutil
 import signal
 import subprocess
 
@@ -10,7 +11,7 @@ from client import NULL_ARRAY, Client
 from remote_programs import ashlar_program
 from replicas import (ask, copies, expect_equal, expect_sound, info, offset, paused, point, promote,
                       repeating, send, set_aside, wait_for_error, wait_for_link)
-from servers import wait_until
+from servers import free_port, wait_until
 
 
 def contents_set_aside(server, start_server):
@@ -63,7 +64,11 @@ def test_a_write_to_a_stopped_replica_is_noticed(server, client, replica, start_
         ask(alone, "SET", "own", "v")
         alone.kill()
     client("SET", "other", "v")
-    expect_equal(server, replica.start())
+    replica.start()
+    if writer == "embedded":
+        wait_for_error(replica, "keeps its data")
+        point(replica, server)
+    expect_equal(server, replica)
     assert contents_set_aside(replica, start_server) == {b"shared": b"v", b"own": b"v"}
 
 
@@ -83,14 +88,93 @@ def test_unrelated_data_is_set_aside(server, client, start_server, by_flag):
     assert contents_set_aside(other, start_server) == mine
 
 
-def test_a_primary_that_returns_empty_destroys_nothing(server, client, replica, start_server):
-    send(client, ["SET", "k", "v"], ["WAIT", 1, 0])
+def restart(server):
     server.kill()
-    server.dir = server.folder / "empty"
-    server.start()
-    wait_until(lambda: ask(replica, "DBSIZE") == 0)
-    wait_for_link(replica)
+    return server.start()
+
+
+@pytest.mark.parametrize("folder", ["empty", "older"])
+def test_a_replica_keeps_what_its_primary_has_lost(server, client, replica, start_server, folder):
+    send(client, ["SET", "early", "v"], ["WAIT", 1, 0])
+    server.kill()
+    volume = server.dir
+    shutil.copytree(volume, server.folder / "older", ignore=shutil.ignore_patterns(".server"))
+    send(server.start().connect(), ["SET", "k", "v"], ["WAIT", 1, 0])
+    assert ask(replica, "REPLICAOF", "127.0.0.1", server.port).startswith("OK Already")
+    server.dir = server.folder / folder
+    restart(server)
+    for _ in range(2):
+        wait_for_error(replica, f"REPLICAOF 127.0.0.1 {server.port} to set its data aside")
+        assert ask(replica, "GET", "k") == b"v" and set_aside(replica) == []
+        restart(replica)
+    server.dir = volume
+    expect_equal(restart(server), replica)
+    server.dir = server.folder / folder
+    restart(server)
+    wait_for_error(replica, "keeps its data")
+    point(replica, server)
+    expect_equal(server, replica)
+    assert contents_set_aside(replica, start_server) == {b"early": b"v", b"k": b"v"}
+
+
+def test_a_replica_that_is_started_with_another_primary_copies_it(client, replica, start_server):
+    send(client, ["SET", "k", "v"], ["WAIT", 1, 0])
+    other = start_server()
+    replica.flags = ["--replicaof", f"127.0.0.1:{other.port}"]
+    expect_equal(other, restart(replica))
     assert contents_set_aside(replica, start_server) == {b"k": b"v"}
+
+
+def test_each_change_of_the_role_outlasts_a_crash(server, client, replica):
+    send(client, ["SET", "k", "v"], ["WAIT", 1, 0])
+    promote(replica)
+    assert ask(replica, "SET", "k", "promoted") == "OK"
+    assert ask(restart(replica), "ROLE")[0] == b"master"
+    point(server, replica)
+    expect_equal(replica, restart(server))
+    assert ask(replica, "FAILOVER") == "OK"
+    wait_for_link(replica)
+    assert ask(server, "APPEND", "k", "!") == 9
+    expect_equal(restart(server), restart(replica))
+    assert ask(replica, "GET", "k") == b"promoted!" and set_aside(replica) == []
+
+
+def test_a_role_that_cannot_be_stored_is_an_error(server, replica):
+    for each in server, replica:
+        (each.dir / "CONFIG" / "obstacle").mkdir(parents=True)
+    assert "without --replicaof" in ask(replica, "REPLICAOF", "NO", "ONE")
+    assert ask(replica, "SET", "k", "v").startswith("READONLY")
+    other = "REPLICAOF", "127.0.0.1", free_port()
+    assert ask(server, *other).startswith("UNCERTAIN") and ask(server, "ROLE")[0] == b"slave"
+    shutil.rmtree(server.dir / "CONFIG")
+    assert ask(server, *other).startswith("OK") and ask(restart(server), "ROLE")[0] == b"slave"
+
+
+@pytest.mark.parametrize("by_flag", [True, False], ids=["flag", "command"])
+def test_a_replica_without_a_copy_refuses_reads(client, proxy, start_server, by_flag):
+    client("SET", "k", "v")
+    proxy.disconnect()
+    replica = start_server(*["--replicaof", f"127.0.0.1:{proxy.port}"] * by_flag)
+    if not by_flag:
+        point(replica, proxy)
+    for _ in range(2):
+        reader = replica.connect()
+        for command in [["GET", "k"], ["DBSIZE"], ["SCAN", 0], ["ASH.COUNT", ""],
+                        ["ASH.INDEX", "LIST"], ["EVAL", "return redis.call('get', 'k')", 0]]:
+            assert reader(*command).startswith("LOADING"), command
+        assert reader("PING") == "PONG" and reader("SET", "k", "w").startswith("READONLY")
+        restart(replica)
+    proxy.is_open = True
+    wait_for_link(replica)
+    assert ask(replica, "GET", "k") == b"v"
+
+
+def test_an_empty_replica_serves_after_its_copy_or_a_promotion(server, replica, start_replica):
+    server.kill()
+    assert ask(restart(replica), "DBSIZE") == 0
+    late = start_replica(server, waits=False)
+    promote(late)
+    assert ask(late, "DBSIZE") == 0
 
 
 def test_becoming_a_replica_ends_what_clients_were_doing(server, client, start_server):

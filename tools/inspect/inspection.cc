@@ -64,7 +64,7 @@ std::string role_of(std::string_view name, const std::vector<NumberedFile>& own)
     return "connects the processes that share the folder";
   if (name == sharing::kPrimaryFileName || name == sharing::kReplicaFileName)
     return "the last role of the folder's server";
-  if (name == "CONFIG") return "the server's settings from CONFIG REWRITE";
+  if (name == "CONFIG") return "the server's stored role and settings";
   if (name == kLogRingName) return "the last bytes of the log, mapped into memory";
   const auto parsed = parse_file_name(name);
   const auto is_this = [&](const NumberedFile& file) {

@@ -310,11 +310,11 @@ def test_several_addresses_lead_to_the_primary(start_server):
 def test_readers_return_from_a_replica_and_transactions_follow_a_failover(start_server):
     first, second, dead = start_server(), start_server(), start_server()
     dead.kill()
-    second.connect()("REPLICAOF", "127.0.0.1", dead.port)
+    second.connect().pipeline([["SET", "stale", 1], ["REPLICAOF", "127.0.0.1", dead.port]])
     first.connect()("SET", "n", 1)
     first.kill()
     with ashlar.connect(url_of(first, second)) as db:
-        assert db.keys() == []
+        assert db.keys() == ["stale"]
         first.start()
         wait_until(lambda: db.get("n") == 1 and db.keys() == ["n"])
         first.connect()("REPLICAOF", "127.0.0.1", dead.port)

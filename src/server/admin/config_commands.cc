@@ -31,6 +31,10 @@ using Change = std::function<void()>;
 
 constexpr char kRoleSetting[] = "replicaof";
 
+std::string role_text(const std::optional<net::Address>& primary) {
+  return primary ? primary->host + " " + std::to_string(primary->port) : "";
+}
+
 Parameter tunable(Tunables* tunables, const TunableSpec* spec) {
   return {spec->name, spec->alias, [=] { return spec->text_of(*tunables); },
           [=](std::string_view text) -> Result<Change> {
@@ -269,9 +273,8 @@ class Configuration {
 
   Status restore_role() {
     Settings& settings = state_.settings;
-    if (const auto& primary = settings.primary) {
-      configured_role_ = primary->host + " " + std::to_string(primary->port);
-    }
+    configured_role_ = role_text(settings.primary);
+    const Locked file_lock(file_mutex_);
     ASHLAR_TRY_ASSIGN(saved_, load_setting_changes(settings));
     const auto role = saved_.find(kRoleSetting);
     if (role == saved_.end() || !is_applicable_role(role->second)) return {};
@@ -283,21 +286,28 @@ class Configuration {
     return {};
   }
 
+  Status store_role(const std::optional<net::Address>& primary) {
+    const Locked file_lock(file_mutex_);
+    SettingChanges changes = saved_;
+    changes[kRoleSetting] = {configured_role_, role_text(primary)};
+    if (role_text(primary) == configured_role_) changes.erase(kRoleSetting);
+    if (changes == saved_ && is_saved_) return {};
+    return store(std::move(changes));
+  }
+
   // A change that no longer applies is removed, so that it cannot come back later.
   void restore_settings() {
+    const Locked file_lock(file_mutex_);
     if (saved_.empty()) return;
     const auto is_outdated = [this](const auto& saved) {
       const bool applies = saved.first == kRoleSetting ? is_applicable_role(saved.second)
                                                        : restore(saved.first, saved.second);
       state_.log(LogLevel::kInfo,
-                 applies ? "a setting from CONFIG REWRITE applies"
-                         : "a setting from CONFIG REWRITE is outdated",
+                 applies ? "a stored setting applies" : "a stored setting is outdated",
                  {{"setting", saved.first}, {"value", saved.second.value}});
       return !applies;
     };
-    const Status stored = std::erase_if(saved_, is_outdated) == 0
-                              ? Status()
-                              : store_setting_changes(state_.settings, saved_);
+    const Status stored = std::erase_if(saved_, is_outdated) == 0 ? Status() : store(saved_);
     if (!stored.ok()) {
       state_.log(LogLevel::kWarning, "outdated settings were not removed",
                  {{"error", stored.to_string()}});
@@ -335,15 +345,20 @@ class Configuration {
     {
       const Locked lock(mutex_);
       changes = changes_;
-      if (!state_.settings.cluster.is_enabled()) {
-        changes[kRoleSetting] = {configured_role_, find(kRoleSetting)->get()};
-      }
       std::erase_if(changes, [this](const auto& change) {
         const auto& [configured, value] = change.second;
         return value == configured || value != find(change.first)->get();
       });
     }
-    return store_setting_changes(state_.settings, changes);
+    if (saved_.contains(kRoleSetting)) changes[kRoleSetting] = saved_[kRoleSetting];
+    return store(std::move(changes));
+  }
+
+  Status store(SettingChanges changes) ASHLAR_REQUIRES(file_mutex_) {
+    saved_ = std::move(changes);
+    Status stored = store_setting_changes(state_.settings, saved_);
+    is_saved_ = stored.ok();
+    return stored;
   }
 
   static Status refusal(const std::string& name, std::string_view reason) {
@@ -369,12 +384,13 @@ class Configuration {
   ServerState& state_;
   std::once_flag listed_;
   std::vector<Parameter> parameters_;
-  // These two are constant once the server accepts clients.
-  std::string configured_role_;
-  SettingChanges saved_;
-  Mutex file_mutex_;  // held while the file is written; taken before `mutex_`
-  Mutex mutex_;       // held while the values of parameters are read or changed
+  std::string configured_role_;  // constant once the server accepts clients
+  Mutex file_mutex_;             // held while the file is written; taken before `mutex_`
+  Mutex mutex_;                  // held while the values of parameters are read or changed
   SettingChanges changes_ ASHLAR_GUARDED_BY(mutex_);
+  // What the file should hold, and whether the last attempt to write it has succeeded.
+  SettingChanges saved_ ASHLAR_GUARDED_BY(file_mutex_);
+  bool is_saved_ ASHLAR_GUARDED_BY(file_mutex_) = true;
 };
 
 Status resetstat(ServerState& state, Call& call) {
@@ -430,6 +446,9 @@ void add_config_commands(ServerState* state) {
   const auto configuration = std::make_shared<config_commands::Configuration>(state);
   state->controls.restore_role = [=] { return configuration->restore_role(); };
   state->controls.restore_settings = [=] { configuration->restore_settings(); };
+  state->controls.store_role = [=](const auto& primary) {
+    return configuration->store_role(primary);
+  };
   constexpr CommandFlags kFlags = kAdmin | kNoScript;
   state->commands->add("server",
                        {
@@ -444,7 +463,7 @@ void add_config_commands(ServerState* state) {
                                          ResponsePolicy::kAllSucceeded)},
                            {"config|rewrite", 2, kFlags | kSlow, "", kNoKeys,
                             [=](Call& call) { return configuration->rewrite(call); },
-                            "Keeps the role and the changed settings across restarts."},
+                            "Keeps the changed settings across restarts."},
                            {"config|resetstat", 2, kFlags, "", kNoKeys,
                             with_state(state, config_commands::resetstat),
                             "Sets the server's counters in INFO to zero."},

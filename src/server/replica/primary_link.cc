@@ -16,6 +16,7 @@
 #include "resp/error.h"
 #include "server/replica/handshake.h"
 #include "server/run/database_swap.h"
+#include "server/run/request_hooks.h"
 #include "server/run/writer.h"
 
 namespace ashlar::redis {
@@ -30,6 +31,8 @@ constexpr std::chrono::milliseconds kLongestCostlyRetry{5000};
 constexpr std::chrono::seconds kConnectTimeout{3};
 constexpr uint64_t kProgressIntervalNs = 2'000'000'000;
 constexpr int64_t kWrongClockMs = 10'000;
+constexpr char kFollowedFileName[] = ".followed";
+constexpr uint64_t kMaximumFollowedBytes = 1024;
 
 // A database without epochs is related to no other.
 Position own_position(const Engine& engine) {
@@ -40,13 +43,21 @@ Position own_position(const Engine& engine) {
 
 }  // namespace
 
-PrimaryLink::PrimaryLink(Parts parts, net::Address primary, Takeover takeover)
+PrimaryLink::PrimaryLink(Parts parts, net::Address primary, Takeover takeover, bool is_chosen)
     : parts_(std::move(parts)),
       shard_(*parts_.server.shard),
       primary_(std::move(primary)),
       takeover_(takeover) {
   status_.primary = primary_;
   status_.down_since_ns = steady_ns();
+  const Engine& engine = shard_.engine();
+  const auto followed =
+      read_file(engine.env(), join_path(engine.path(), kFollowedFileName), kMaximumFollowedBytes);
+  if (followed.ok()) followed_ = *followed;
+  if (is_chosen) record_followed("");
+  parts_.server.gauges.lacks_copy =
+      engine.last_visible() == 0 && (is_new_primary() || !engine.has_history());
+  parts_.server.hooks->update();
   thread_ = std::thread([this] { work(); });
 }
 
@@ -131,7 +142,7 @@ void PrimaryLink::work() {
       return parts_.replicas.wake();
     }
     const bool is_costly = ended.is(StatusCode::kNoSpace) || ended.is(StatusCode::kReadOnly) ||
-                           before.phase == Phase::kVerifying;
+                           before.phase == Phase::kVerifying || has_refused_copy_;
     // An empty error means that the link had worked.
     pause = before.error.empty()
                 ? kFirstRetry
@@ -139,6 +150,7 @@ void PrimaryLink::work() {
     UniqueLock lock(mutex_);
     stream_.reset();
     status_.error = ended.message();
+    status_.has_refused_copy = std::exchange(has_refused_copy_, false);
     if (stop_requested_.wait_for(lock.native(), pause, [this] { return is_stopping_.load(); }))
       return;
   }
@@ -227,9 +239,18 @@ Status PrimaryLink::follow(replication::ChannelReader* channel, Acknowledger* ac
   using replication::Type;
   ASHLAR_TRY_ASSIGN(replication::Packet packet, channel->next());
   if (packet.type == Type::kCopy) {
+    const bool keeps_old = packet.payload != "0";
+    has_refused_copy_ = keeps_old && !is_new_primary();
+    if (has_refused_copy_) {
+      return Status::aborted(
+          "the primary lacks commits that this replica has, so the replica keeps its data; send "
+          "REPLICAOF NO ONE to promote it, or REPLICAOF " +
+          primary_.host + " " + std::to_string(primary_.port) +
+          " to set its data aside and copy the primary");
+    }
     Env& env = shard_.engine().env();
     const std::string incoming = join_path(shard_.engine().path(), kIncomingFolderName);
-    Status copied = take_copy(channel, packet.payload != "0");
+    Status copied = take_copy(channel, keeps_old);
     if (!copied.ok() && !shard_.is_closed()) static_cast<void>(env.remove_tree(incoming).ok());
     ASHLAR_TRY(copied);
     acks->acknowledge(shard_.engine().last_visible(), true);
@@ -305,7 +326,18 @@ Status PrimaryLink::start_streaming(std::string_view encoded_history) {
   is_up_ = has_applied_ = false;
   recorded_ms_ = recorded_time_ms(engine);
   known_ = {.epoch = history.epochs.empty() ? 0 : history.epochs.back().id};
-  return engine.adopt_history(history);
+  ASHLAR_TRY(engine.adopt_history(history));
+  record_followed(primary_.to_string());
+  if (parts_.server.gauges.lacks_copy.exchange(false)) parts_.server.hooks->update();
+  return {};
+}
+
+// A replica must work on a full disk. Without the file, it keeps its data after a restart.
+void PrimaryLink::record_followed(const std::string& address) {
+  if (std::exchange(followed_, address) == address) return;
+  Env& env = shard_.engine().env();
+  const std::string path = join_path(shard_.engine().path(), kFollowedFileName);
+  if (!replace_file(env, path, address).ok()) remove_if_possible(env, path);
 }
 
 Status PrimaryLink::apply(std::string_view payload, replication::ChannelReader* channel) {

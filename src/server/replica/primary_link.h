@@ -23,7 +23,8 @@ struct LinkStatus {
 
   net::Address primary;
   Phase phase = Phase::kConnecting;
-  std::string error;  // why the last attempt ended; empty while it streams
+  std::string error;              // why the last attempt ended; empty while it streams
+  bool has_refused_copy = false;  // in the last attempt, because the primary lacks commits
   uint64_t down_since_ns = 0;
   uint64_t last_input_ns = 0;  // 0: none yet
   uint64_t copied_bytes = 0;
@@ -34,6 +35,10 @@ struct LinkStatus {
 };
 
 // Its thread connects, copies if it must, applies commits, and starts again after any error.
+//
+// A copy replaces commits that the primary lacks only if the operator has chosen that primary, and
+// it has not streamed since. Otherwise it has lost them, and the data here may be their last copy.
+// The file .followed keeps that state across restarts.
 //
 // Threads: any.
 class PrimaryLink {
@@ -47,7 +52,8 @@ class PrimaryLink {
   // For FAILOVER: the other server is first asked to become the primary.
   enum class Takeover : unsigned char { kNone, kAsked, kForced, kDone, kRefused };
 
-  PrimaryLink(Parts parts, net::Address primary, Takeover takeover = Takeover::kNone);
+  // `is_chosen`: the operator has just asked for this primary.
+  PrimaryLink(Parts parts, net::Address primary, Takeover takeover, bool is_chosen);
   // Waits for the commit that is being applied.
   ~PrimaryLink() { stop(); }
   void stop();
@@ -73,6 +79,8 @@ class PrimaryLink {
   Status check_time(uint64_t primary_ms);
   void note_heartbeat(const replication::Heartbeat& heartbeat);
   void record_progress(uint64_t time_us);
+  void record_followed(const std::string& address);
+  bool is_new_primary() const { return followed_ && *followed_ != primary_.to_string(); }
   void set_event_acks(Acknowledger* acks);
   void set_phase(LinkStatus::Phase phase);
   void log(LogLevel level, std::string_view event, LogField field) const;
@@ -88,6 +96,8 @@ class PrimaryLink {
   replication::TransferProgress progress_;
 
   // The thread's.
+  std::optional<std::string> followed_;  // the content of the file, if there is one
+  bool has_refused_copy_ = false;
   bool wants_copy_ = false;
   bool may_have_asked_ = false;  // for the takeover
   bool has_wrong_clock_ = false;

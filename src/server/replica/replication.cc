@@ -10,6 +10,7 @@
 #include "base/checksum.h"
 #include "base/mutants.h"
 #include "base/release.h"
+#include "server/run/request_hooks.h"
 #include "server/run/sweeper.h"
 #include "server/run/writer.h"
 #include "server/state/folder_claim.h"
@@ -121,7 +122,8 @@ Status Replication::resume_commits() {
   return {};
 }
 
-void Replication::become_replica(const net::Address& primary, Takeover takeover) {
+// A full disk must not keep a former primary from giving up its role.
+Status Replication::become_replica(const net::Address& primary, Takeover takeover, bool is_chosen) {
   if (const auto old = link()) old->stop();
   replicas_.set_open(false);
   if (!shard_.is_following.exchange(true)) {
@@ -134,11 +136,15 @@ void Replication::become_replica(const net::Address& primary, Takeover takeover)
     });
   }
   record_role(server_, true);
+  Status stored = server_.controls.store_role(primary);
+  if (!stored.ok())
+    server_.log(LogLevel::kError, "the role was not stored", {{"error", stored.to_string()}});
   server_.log(LogLevel::kInfo, "following a primary", {{"primary", primary.to_string()}});
   auto next = std::make_shared<PrimaryLink>(PrimaryLink::Parts{server_, replicas_, pubsub_, id_},
-                                            primary, takeover);
+                                            primary, takeover, is_chosen);
   const Locked lock(link_mutex_);
   link_.swap(next);
+  return stored;
 }
 
 Status Replication::become_primary() {
@@ -149,11 +155,19 @@ Status Replication::become_primary() {
   // Its replicas connect again, and so learn of the new epoch.
   replicas_.set_open(false);
   Status status = shard_.engine().sync();
+  // Before the first write, which a restart as a replica would set aside.
+  if (const Status stored = status.ok() ? server_.controls.store_role(std::nullopt) : Status();
+      !stored.ok()) {
+    status = command_error("ERR the role cannot be stored: " + std::string(stored.message()) +
+                           "; repair that, or restart this server without --replicaof");
+  }
   if (status.ok()) status = resume_commits();
   if (!status.ok()) {
-    become_replica(old->status().primary, Takeover::kNone);
+    static_cast<void>(become_replica(old->status().primary, Takeover::kNone, false).ok());
     return status;
   }
+  server_.gauges.lacks_copy = false;
+  server_.hooks->update();
   raise_old_format();
   record_role(server_, false);
   server_.log(LogLevel::kInfo, "promoted to primary",
@@ -180,12 +194,24 @@ void Replication::raise_old_format() {
   }
 }
 
+void Replication::start(bool was_replica) {
+  const std::optional<net::Address>& primary = server_.settings.primary;
+  if (!primary) return raise_old_format();
+  const Locked lock(control_mutex_);
+  static_cast<void>(become_replica(*primary, Takeover::kNone, !was_replica).ok());
+}
+
 Result<bool> Replication::follow(const net::Address& primary) {
   const Locked lock(control_mutex_);
   ASHLAR_TRY(check_changeable());
-  if (const auto status = link_status(); status && status->primary == primary) return false;
-  become_replica(primary, Takeover::kNone);
-  return true;
+  const std::optional<LinkStatus> old = link_status();
+  const bool is_same = old && old->primary == primary;
+  const bool is_connected = is_same && old->phase != LinkStatus::Phase::kConnecting;
+  const Status stored = is_connected ? server_.controls.store_role(primary)
+                                     : become_replica(primary, Takeover::kNone, true);
+  if (stored.ok()) return !is_same || (!is_connected && old->has_refused_copy);
+  return command_error("UNCERTAIN this server is a replica now, but a restart may undo that: " +
+                       std::string(stored.message()) + "; repeat the command");
 }
 
 Status Replication::promote() {
@@ -276,7 +302,8 @@ Status Replication::hand_over(const FailoverRequest& request) {
   failover_phase_ = FailoverPhase::kHandingOver;
   {
     const Locked lock(control_mutex_);
-    become_replica(*target, request.is_forced ? Takeover::kForced : Takeover::kAsked);
+    const Takeover takeover = request.is_forced ? Takeover::kForced : Takeover::kAsked;
+    static_cast<void>(become_replica(*target, takeover, true).ok());
   }
   const auto asking = link();
   replicas_.wait_for(kWithoutTimeout, [&] {

@@ -31,6 +31,8 @@ class Replication {
   // Gives the replicas a moment to catch up, and closes all links.
   void stop();
 
+  // Before clients are served: takes the role of the settings. `was_replica` is the folder's last.
+  void start(bool was_replica);
   // Returns false if it follows that server already.
   Result<bool> follow(const net::Address& primary);
   Status promote();
@@ -68,7 +70,8 @@ class Replication {
   std::shared_ptr<PrimaryLink> link() const;
   void stop_commits() ASHLAR_REQUIRES(control_mutex_);
   Status resume_commits() ASHLAR_REQUIRES(control_mutex_);
-  void become_replica(const net::Address& primary, PrimaryLink::Takeover takeover)
+  // An error only says that the new role was not stored.
+  Status become_replica(const net::Address& primary, PrimaryLink::Takeover takeover, bool is_chosen)
       ASHLAR_REQUIRES(control_mutex_);
   Status become_primary() ASHLAR_REQUIRES(control_mutex_);
   void run_failover(const FailoverRequest& request);

@@ -95,6 +95,7 @@ void RequestHooks::update() {
   if (!monitors_.empty()) active |= kMonitor;
   if (state_.tunables.latency_threshold_ms != 0) active |= kLatency;
   if (state_.tunables.serves_stale_data == 0) active |= kFreshReads;
+  if (state_.gauges.lacks_copy) active |= kNoCopy;
   if (turn_.is_taken()) active |= kTurn;
   active_ = active;
 }
@@ -163,6 +164,8 @@ Result<bool> RequestHooks::before(Client& client, Shard& shard) {
     return command_error(
         "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.");
   }
+  if (has(kNoCopy) && (flags & (kRead | kScript | kWholeShard)) != 0)
+    return command_error("LOADING this replica has no copy of its primary yet");
   if (has(kPause) && holds_back(client, shard, flags)) {
     park_until_unpaused(client);
     return false;

@@ -43,7 +43,14 @@ class RequestHooks final : public NestedObserver {
   WriteTurn& turn() { return turn_; }
 
  private:
-  enum Feature : unsigned { kPause = 1, kMonitor = 2, kLatency = 4, kFreshReads = 8, kTurn = 16 };
+  enum Feature : unsigned {
+    kPause = 1,
+    kMonitor = 2,
+    kLatency = 4,
+    kFreshReads = 8,
+    kTurn = 16,
+    kNoCopy = 32
+  };
 
   bool has(unsigned features) const {
     return (active_.load(std::memory_order_relaxed) & features) != 0;

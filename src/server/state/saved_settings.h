@@ -1,4 +1,4 @@
-// The file in which CONFIG REWRITE saves what commands have changed (docs/internals/FORMAT.md).
+// The file with the role and settings that commands have changed (docs/internals/FORMAT.md).
 #pragma once
 
 #include <functional>

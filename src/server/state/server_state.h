@@ -81,6 +81,7 @@ struct ServerGauges {
   std::atomic<uint64_t> shard_channels{0};
   std::atomic<bool> is_stopping{false};
   std::atomic<bool> is_link_up{false};  // to a primary
+  std::atomic<bool> lacks_copy{false};  // an empty replica, until it has its primary's data
   RateMeter command_rate;
   RateMeter input_rate;
   RateMeter output_rate;
@@ -104,10 +105,12 @@ struct ServerControls {
   std::function<void(const Call& call)> log_out;
   // After a change of the users: closes the connections that it no longer permits.
   std::function<void(const Call& call)> enforce_rules;
-  // Apply what CONFIG REWRITE has saved: the role before the database is opened, and the other
+  // Apply what the file CONFIG has: the role before the database is opened, and the other
   // settings once the server listens. Both wait for the disk.
   std::function<Status()> restore_role;
   std::function<void()> restore_settings;
+  // Records the role for the next start; nullopt is that of a primary. Waits for the disk.
+  std::function<Status(const std::optional<net::Address>& primary)> store_role;
   // Makes Server::wait() return.
   std::function<void()> request_stop;
   // Those with clients' data. In a cluster that leaves out ServerState::shard.
