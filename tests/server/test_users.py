@@ -366,6 +366,37 @@ def test_a_replica_needs_all_keys_and_is_cut_off_without_them(start_server, user
     wait_for_error(replica, "NOPERM")
 
 
+LISTINGS = ["ASH.RANGE", "ASH.PREFIX k", "ASH.TREE k", "ASH.CHANGES", "ASH.FIND k", "ASH.COUNT k",
+            "ASH.EXPLAIN k", "ASH.GROUP k", "ASH.COUNTBY k a=1 f", "ASH.DISTINCT k a=1 f",
+            "ASH.UPDATE k a=1 {}", "ASH.DELETE k a=1"]
+DELETIONS = ["ASH.DELRANGE a z", "ASH.DELETE k a=1"]
+
+
+@pytest.mark.parametrize("rules, denied", [
+    ("+@all -keys -scan -flushall -flushdb", LISTINGS + DELETIONS),
+    ("+@all -keys", LISTINGS), ("+@all -scan +@ashlar", LISTINGS), ("+@all -flushdb", DELETIONS),
+    ("+@all -flushall", DELETIONS), ("+@all -del", DELETIONS), ("+@all -mget", ["ASH.MGET k"]),
+    ("+@all -keys +ash.range", LISTINGS[1:]), ("+@all +ash.range -keys", LISTINGS[1:]),
+    ("+@all -keys +keys", []), ("+@all -keys +@keyspace", []), ("(~* +@all -scan)", LISTINGS),
+    ("+@all -@dangerous", DELETIONS[:1])])
+def test_a_denial_by_name_covers_ashlars_counterparts(client, rules, denied):
+    assert client("ACL", "SETUSER", "u", "~*", *rules.split()) == "OK"
+    [line] = [line for line in client("ACL", "LIST") if line.startswith(b"user u ")]
+    assert client("ACL", "SETUSER", "reloaded", *line.split()[2:]) == "OK"
+    for command in [*LISTINGS, *DELETIONS, "ASH.MGET k", "ASH.PATCH k {}", "ASH.BEGIN"]:
+        for user in "u", "reloaded":
+            reply = client("ACL", "DRYRUN", user, *command.split())
+            assert b"no permissions to run" in reply if command in denied else reply == "OK"
+
+
+def test_a_denied_counterpart_runs_in_no_script(server, client):
+    client("SET", "k", "v")
+    user = log_in(server, "u", "~*", "+@all", "-flushall")
+    assert is_refused(user("ASH.DELRANGE", "", ""))
+    assert "can't run" in user("EVAL", "return redis.pcall('ASH.DELRANGE', '', '')", 0)
+    assert user("GET", "k") == b"v"
+
+
 # --- The users file ---
 
 BAD_LINES = [

@@ -12,7 +12,8 @@ namespace ashlar::redis {
 namespace {
 
 bool permits_command(const Selector& selector, const Command& command, Arguments arguments) {
-  if (selector.commands[command.index] || command.has(kNoAuth)) return true;
+  if (command.has(kNoAuth)) return true;
+  if (selector.commands[command.index] && !selector.denied_counterparts[command.index]) return true;
   return arguments.size() > 1 &&
          std::ranges::any_of(selector.first_arguments, [&](const auto& first) {
            return first.first == command.index && is_word(arguments[1], first.second);

@@ -122,6 +122,31 @@ Status add_command_rule(const CommandTable& table, const std::string& rule, Sele
   return {};
 }
 
+// Rules that were written for Redis cannot name Ashlar's commands. So one that denies a command of
+// Redis by name also denies those that can do its work, unless a rule permits these by name.
+void deny_counterparts(const CommandTable& table, Selector* selector) {
+  constexpr std::pair<std::string_view, std::string_view> kCounterparts[] = {
+      {"keys scan",
+       "ash.range ash.prefix ash.tree ash.changes ash.find ash.count ash.explain ash.group "
+       "ash.countby ash.distinct ash.update ash.delete"},
+      {"flushall flushdb del", "ash.delrange ash.delete"},
+      {"mget", "ash.mget"}};
+  const auto has_rule = [&](char sign, std::string_view name) {
+    return std::ranges::contains(selector->command_rules, sign + std::string(name));
+  };
+  const auto is_denied = [&](std::string_view name) {
+    return has_rule('-', name) && !selector->commands[table.find(name)->index];
+  };
+  selector->denied_counterparts.reset();
+  for (const auto& [originals, counterparts] : kCounterparts) {
+    if (std::ranges::none_of(split_words(originals), is_denied)) continue;
+    for (const std::string_view name : split_words(counterparts)) {
+      const Command* const entry = table.find(name);
+      if (entry != nullptr && !has_rule('+', name)) selector->denied_counterparts.set(entry->index);
+    }
+  }
+}
+
 Status apply_to_selector(const CommandTable& table, std::string_view rule, Selector* selector) {
   if (has_separator(rule)) return bad_rule();
   const std::string word = to_lower(rule);
@@ -244,6 +269,7 @@ std::optional<RuleError> apply_rules(const CommandTable& table, Arguments words,
     const Status status = apply_to_user(table, rule, user);
     if (!status.ok()) return RuleError{first, std::move(rule), std::string(status.message())};
   }
+  for (Selector& selector : user->selectors) deny_counterparts(table, &selector);
   if (user->describe().size() > kMostRuleBytes) return too_many_rules();
   return std::nullopt;
 }

@@ -45,9 +45,11 @@ struct Selector {
   std::string describe() const;
 
   std::bitset<kMaximumCommands> commands;  // by Command::index
+  // Those of `commands` that are denied with a command of Redis whose work they can do.
+  std::bitset<kMaximumCommands> denied_counterparts;
   // Further commands that are permitted with this first argument, which is in lower case.
   std::vector<std::pair<std::size_t, std::string>> first_arguments;
-  // The rules that gave those two, beginning with "+@all" or "-@all".
+  // The rules that gave those three, beginning with "+@all" or "-@all".
   std::vector<std::string> command_rules{"-@all"};
   std::vector<KeyPattern> keys;
   std::vector<std::string> channels;
