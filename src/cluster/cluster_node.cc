@@ -196,9 +196,9 @@ void ClusterNode::connect_controls() {
 
 Status ClusterNode::start() {
   const redis::Settings& settings = context_->server.settings;
+  add_shared_clients(context_->server.commands.get(), settings.cluster.shares_settings);
   if (settings.cluster.shares_settings) {
     shared_ = std::make_unique<SharedSettings>(view_.get());
-    add_shared_clients(context_->server.commands.get());
     ASHLAR_TRY(shared_->load());
   }
   std::vector<Seed> seeds;

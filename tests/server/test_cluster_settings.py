@@ -56,6 +56,34 @@ def test_users_settings_and_clients_cover_the_cluster(make_cluster):
         second.read()
 
 
+def test_a_gateway_changes_the_users_of_all_nodes_without_shared_settings(make_cluster, tmp_path):
+    cluster = make_cluster(shards=2, gateway=True)
+    files = [tmp_path / f"users{number}" for number in range(3)]
+    for node, file in zip(cluster.nodes, files):
+        file.write_text("user default on nopass ~* &* +@all\n")
+        node.set_flag("--users-file", file)
+    client = cluster.start().nodes[0].gateway()
+    assert client.pipeline([["ACL", "SETUSER", "a", *RULES], ["ACL", "SAVE"]]) == ["OK", "OK"]
+    assert all("user a on" in file.read_text() for file in files)
+    for keys in [], [["MSET", "a", 1, "b", 2]], [["SET", "a", 1]], [["SET", "b", 1]]:
+        replies = client.pipeline([["MULTI"], *keys, ["ACL", "DELUSER", "a"], ["EXEC"]])
+        assert "outside MULTI" in str(replies)
+    assert client("ACL", "SETUSER", "a", "off", "nonsense").startswith("ERR")
+    assert all(logs_in(node, "a") for node in cluster.nodes)
+    own, other = (node.gateway() for node in cluster.nodes[1:])
+    assert own("AUTH", "a", "secret") == other("AUTH", "a", "secret") == "OK"
+    assert own("ACL", "DELUSER", "a") == 1
+    assert not any(logs_in(node, "a") for node in cluster.nodes)
+    with pytest.raises(ConnectionError):
+        other("PING")
+    assert client("ACL", "LOAD") == "OK" and all(logs_in(node, "a") for node in cluster.nodes)
+    assert cluster.nodes[2].gateway()("AUTH", "a", "secret") == "OK"
+    assert client("CLIENT", "KILL", "USER", "a") == 4
+    cluster.nodes[2].kill()
+    assert client("ACL", "DELUSER", "a").startswith("UNCERTAIN")
+    assert not logs_in(cluster.nodes[1], "a")
+
+
 def test_shared_settings_outlast_crashes_and_reach_late_nodes(make_cluster, tmp_path):
     cluster = make_cluster(SHARED, "--backup-dir", tmp_path / "backups", shards=2, gateway=True)
     first, second, third = cluster.start().nodes
@@ -127,3 +155,17 @@ def test_one_command_line_founds_and_joins_but_starts_no_second_cluster(make_clu
     restart_founders_empty(fourth.cluster_address)
     fourth.kill()
     restart_founders_empty("has passed", "--cluster-init-until", "2020-01-01T00:00:00Z")
+
+
+def test_the_only_founder_rejoins_with_an_empty_folder(make_cluster):
+    cluster = make_cluster(nodes=1, shards=1, gateway=True).start()
+    [founder] = cluster.nodes
+    assert founder.gateway()("SET", "k", "v") == "OK"
+    cluster.join()
+    cluster.join()
+    cluster.settle()
+    founder.kill()
+    shutil.rmtree(founder.dir)
+    founder.start()
+    assert wait_until(lambda: founder.gateway()("GET", "k") == b"v", 60)
+    cluster.settle()

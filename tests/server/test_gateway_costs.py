@@ -175,13 +175,14 @@ def test_scripts_with_many_undeclared_keys_match_one_server(cluster, client, ser
     assert "flag is false" not in cluster.nodes[0].log.read_text()
 
 
-def test_trial_runs_leave_no_trace(client):
+def test_trial_runs_leave_no_trace(cluster, client):
     send(client, ["MSET", *[part for number in range(20) for part in (f"n:{number}", 1)]],
-         ["CONFIG", "RESETSTAT"], ["ACL", "SETUSER", "gone"])
+         ["CONFIG", "RESETSTAT"])
     count = "EVAL", "local i = 0 while redis.call('EXISTS', 'n:' .. i) == 1 do i = i + 1 end", 0
     assert client(*count) is None
     assert int(re.search(rb"cmdstat_exists:calls=(\d+)", client("INFO", "commandstats"))[1]) < 30
-    replies = client.pipeline([["MULTI"], count, ["ACL", "DELUSER", "gone"], ["EXEC"]])
+    victim = cluster.nodes[0].gateway()("CLIENT", "ID")
+    replies = client.pipeline([["MULTI"], count, ["CLIENT", "KILL", "ID", victim], ["EXEC"]])
     assert replies[-1] == [None, 1]
 
 

@@ -13,8 +13,10 @@ namespace {
 
 constexpr int kUsualShards = 8;
 constexpr uint64_t kOwnNameWaitNs = 30'000'000'000;
-// Members dial a node that is down every 100 ms, or after the timeout of their last attempt.
-constexpr uint64_t kMemberWaitNs = 250'000'000;
+// Members dial a node that is down every 100 ms. If its host was down too, their last attempt may
+// first have to time out.
+constexpr uint64_t kLocalMemberWaitNs = 250'000'000;
+constexpr uint64_t kRemoteMemberWaitNs = 3'000'000'000;
 constexpr uint64_t kMemberMemoryNs = 10'000'000'000;
 
 bool has_seeds(const Founding& founding) {
@@ -155,8 +157,10 @@ Result<Identity> Formation::found() {
       member && !formed && has_reached_all && !has_seeds(identity.founding)) {
     const Result<Greeting> greeting = Greeting::fetch(dialer_, *member);
     if (!greeting.ok()) return while_waiting(*member, greeting.status());
-    // With another command line, the operator may mean another cluster.
-    if (greeting->terms != describe_terms(settings_.cluster)) {
+    // With another command line than a founder's, the operator may mean another cluster. That of a
+    // node that has joined says nothing.
+    if (!greeting->founding.founders.empty() &&
+        greeting->terms != describe_terms(settings_.cluster)) {
       const Locked lock(mutex_);
       strangers_.insert(*member);
       member_ns_ = 0;
@@ -172,7 +176,8 @@ Result<Identity> Formation::found() {
         "--cluster-init does not name this node, which joins once the others have formed");
   if (std::cmp_greater(context_.env.wall_clock_us() / 1'000'000, settings_.cluster.founds_until_s))
     return Status::busy("no cluster was found, and the time of --cluster-init-until has passed");
-  if (redis::steady_ns() < begun_ns_ + kMemberWaitNs ||
+  const bool is_local = own.host == "localhost" || redis::is_loopback(own.host).value_or(false);
+  if (redis::steady_ns() < begun_ns_ + (is_local ? kLocalMemberWaitNs : kRemoteMemberWaitNs) ||
       (is_any_called && !has_seeds(identity.founding)))
     return Status::busy("a cluster's members may still call");
   return complete_founding(std::move(identity));

@@ -56,6 +56,19 @@ inline Result<std::unique_ptr<Span>> close_shard_to_branches(const ClusterView& 
   return barrier;
 }
 
+// The members, other than `except`, that have no successful reply: "node 2, node 3", or empty.
+inline std::string missed_nodes(const ClusterView& view,
+                                const std::map<NodeId, ShardClient::Reply>& replies,
+                                NodeId except = 0) {
+  const auto topology = view.context.directory.topology();
+  std::string missed;
+  for (const auto& [id, node] : topology->nodes) {
+    if (id != except && node.is_active() && !(replies.contains(id) && replies.at(id).ok()))
+      missed.append(missed.empty() ? "node " : ", node ").append(std::to_string(id));
+  }
+  return missed;
+}
+
 // The text of ASH.CLUSTER STATUS.
 std::string describe_status(const ClusterView& view);
 // The reply to ASH.CLUSTER STATUS JSON.

@@ -164,13 +164,8 @@ Result<std::string> SharedSettings::change(const redis::Call& call,
     if (!reply.ok()) return redis::uncertain_error(redis::error_text(reply.status()));
     is_stored = reply->number != 0;
   }
-  const auto replies = view_.client.call_nodes({"ASH.PART", "SETTINGS", record.encode()});
-  const auto topology = view_.context.directory.topology();
-  std::string missed;
-  for (const auto& [id, node] : topology->nodes) {
-    if (node.is_active() && !(replies.contains(id) && replies.at(id).ok()))
-      missed.append(missed.empty() ? "node " : ", node ").append(std::to_string(id));
-  }
+  std::string missed =
+      missed_nodes(view_, view_.client.call_nodes({"ASH.PART", "SETTINGS", record.encode()}));
   if (!missed.empty())
     server_.log(LogLevel::kWarning, "a change of the shared settings has not reached all nodes",
                 {{"nodes", missed}});

@@ -98,6 +98,24 @@ Status patterns(const ClusterView& view, Call& call) {
   return {};
 }
 
+// This node comes first, so that a mistake changes nothing.
+Status change_users(const ClusterView& view, Call& call) {
+  if (view.self() == 0) return redis::command_error("CLUSTERDOWN The cluster is down");
+  ASHLAR_TRY(call.command.handler(call));
+  const std::string missed = missed_nodes(
+      view, view.client.call_nodes(with_arguments({}, call.args), view.self()), view.self());
+  if (missed.empty()) return {};
+  return redis::command_error("UNCERTAIN the command has not succeeded on " + missed +
+                              "; check that node, and repeat the command");
+}
+
+Status change_own_users(const redis::Handler& own, Call& call) {
+  const redis::Route& route = redis::client_of(call).route;
+  const bool is_for_all = (route.is_gateway() || route.is_forwarded()) &&
+                          view_of(call).context.directory.topology()->nodes.size() > 1;
+  return is_for_all && call.replacement == nullptr ? refuse_on_gateway(call.command) : own(call);
+}
+
 }  // namespace
 }  // namespace ashlar::cluster::gateway_commands
 
@@ -125,6 +143,10 @@ void add_gateway_commands(redis::CommandTable* table) {
   table->handlers_of(ClusterRole::kListChannels).gateway = with_view(run::channels);
   table->handlers_of(ClusterRole::kCountSubscribers).gateway = with_view(run::subscribers);
   table->handlers_of(ClusterRole::kCountPatterns).gateway = with_view(run::patterns);
+  // SharedSettings replaces the first two.
+  using enum ClusterRole;
+  for (const ClusterRole role : {kSetUser, kDeleteUsers, kUsersFile})
+    table->handlers_of(role) = {{}, with_view(run::change_users), run::change_own_users};
   add_gateway_feed(table);
   add_transaction_queries(table);
   add_gateway_engine_commands(table);

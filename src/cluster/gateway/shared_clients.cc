@@ -42,7 +42,10 @@ bool names_early_client(redis::Arguments arguments) {
 
 // Each node answers with a count. In the old form of KILL, one answers OK and the others fail.
 Status end(const ClusterView& view, Call& call) {
-  if (names_early_client(call.args)) return call.command.handler(call);
+  const bool covers_all =
+      view.context.server.settings.cluster.shares_settings ||
+      std::ranges::any_of(call.args, [](auto word) { return is_word(word, "user"); });
+  if (!covers_all || names_early_client(call.args)) return call.command.handler(call);
   const Result<std::string> own = run_here(call);
   bool has_succeeded = own.ok();
   int64_t count = own.ok() ? redis::parse_integer(own->substr(1)).value_or(0) : 0;
@@ -64,8 +67,9 @@ Status end(const ClusterView& view, Call& call) {
 
 namespace ashlar::cluster {
 
-void add_shared_clients(redis::CommandTable* table) {
-  table->handlers_of(ClusterRole::kListClients).gateway = with_view(shared_clients::list);
+void add_shared_clients(redis::CommandTable* table, bool shares_settings) {
+  if (shares_settings)
+    table->handlers_of(ClusterRole::kListClients).gateway = with_view(shared_clients::list);
   table->handlers_of(ClusterRole::kEndClients).gateway = with_view(shared_clients::end);
 }
 

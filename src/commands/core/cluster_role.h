@@ -62,6 +62,7 @@ enum class ClusterRole : unsigned char {
   kUpgradeRaise,
   kSetUser,
   kDeleteUsers,
+  kUsersFile,
   kSetConfiguration,
   kAdoptSettings,
   kListClients,
