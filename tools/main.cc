@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <exception>
 
+#include "client/program_arguments.h"
 #include "tools/command_line.h"
 #include "tools/commands/session.h"
 #include "tools/output/exit_code.h"
@@ -24,9 +25,10 @@ void take_all_descriptors() {
 }
 
 int run(int argc, char** argv) {
+  const client::ProgramArguments arguments(argc, argv);
   take_all_descriptors();
   int exit_code = kExitOk;
-  const auto line = parse_command_line(argc, argv, &exit_code);
+  const auto line = parse_command_line(argc, arguments.values(), &exit_code);
   if (!line) return exit_code;
   Session session = line->server ? Session(*line->server, line->options, line->json)
                                  : Session(line->path, line->options, line->json);

@@ -13,6 +13,7 @@ x-node: &node
     - --cluster-secret-file=/run/secrets/cluster-secret
     - --password-file=/run/secrets/password
     - --gateway-port=6379
+    - --admin-bind=0.0.0.0
     - --cluster-shared-settings
     - --shards=1
     - --memory=1G

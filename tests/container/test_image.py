@@ -71,7 +71,7 @@ def test_the_server_does_not_start_without_a_password(start_alone, capfd):
 
 
 def test_the_server_has_its_own_user_and_keeps_its_files_in_the_volume(start_alone, tmp_path):
-    server = start_alone("--password-file", "/run/secrets/password")
+    server = start_alone("--password-file", "/run/secrets/password", "--admin-bind", "0.0.0.0")
     wait_until(server.is_healthy)
     assert server.execute("stat", "-c", "%U", "/proc/1").stdout == "ashlar\n"
     client = server.client(6479, password=PASSWORD)

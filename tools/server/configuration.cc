@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <ctime>
+#include <iterator>
 #include <optional>
 #include <sstream>
 
@@ -254,7 +255,7 @@ std::vector<SettingSpec> startup_specs() {
        [](Text text, Configuration& to) {
          return take_number(text, UINT16_MAX, &to.settings.admin.port);
        }},
-      {"admin-bind", "ADDRESS", "its addresses, separated by commas (those of --bind)",
+      {"admin-bind", "ADDRESS", "its addresses, separated by commas (only loopback)",
        [](Text text, Configuration& to) {
          return take_ip_addresses(text, &to.settings.admin.bind);
        },
@@ -372,7 +373,11 @@ Result<Configuration> configure(const SettingValues& flags, const SettingValues&
   if (settings.backup_dir.empty()) settings.backup_dir = settings.dir + ".backups";
   if (settings.port == 0 && !settings.unix_socket.empty()) settings.port.reset();
   ASHLAR_TRY(check_cluster(settings));
-  if (settings.admin.bind.empty()) settings.admin.bind = settings.bind;
+  if (settings.admin.bind.empty()) {
+    std::ranges::copy_if(settings.bind, std::back_inserter(settings.admin.bind),
+                         [](const std::string& each) { return is_loopback(each).value_or(false); });
+  }
+  if (settings.admin.bind.empty()) settings.admin.bind = {"127.0.0.1"};
   ASHLAR_TRY(check_tls(settings.tls));
   ASHLAR_TRY(check_exposure(settings));
   return configuration;

@@ -48,7 +48,7 @@ void declare_recovery(CLI::App& app, Flags* flags) {
 
 }  // namespace
 
-Result<Flags> parse_flags(int argc, char** argv) {
+Result<Flags> parse_flags(int argc, const char* const* argv) {
   Flags flags;
   flags.config_file = variable_for("config").text;
   CLI::App app("Serves an Ashlar database over the Redis protocol.", "ashlar-server");
@@ -79,7 +79,11 @@ Result<Flags> parse_flags(int argc, char** argv) {
       if (app.count("--replicaof") > 0) hints += hint_for_setting("replicaof");
       if (app.count("--bind") > 0) hints += "; --bind takes addresses separated by commas";
     }
-    return Status::invalid_argument(error.what() + hints + "; see --help");
+    // The message would repeat the value of an option of Redis such as --requirepass.
+    const bool has_password = hints.contains("requirepass") || hints.contains("primary-password");
+    const std::string problem =
+        has_password ? "a password is not taken as an argument" : error.what();
+    return Status::invalid_argument(problem + hints + "; see --help");
   }
   return flags;
 }

@@ -23,6 +23,6 @@ struct Flags {
 };
 
 // Fails with kInvalidArgument.
-Result<Flags> parse_flags(int argc, char** argv);
+Result<Flags> parse_flags(int argc, const char* const* argv);
 
 }  // namespace ashlar::redis

@@ -12,6 +12,7 @@
 
 #include "base/printable.h"
 #include "base/try.h"
+#include "client/program_arguments.h"
 #include "cluster/cluster_node.h"
 #include "server/server.h"
 #include "server/state/wal_retention.h"
@@ -166,12 +167,14 @@ Status serve(const Flags& flags, const Configuration& configuration, const Log& 
 
 // For failures before the format of the log is known.
 int refuse(const Status& status) {
-  std::fprintf(stderr, "ashlar-server: %s\n", printable(status.message()).c_str());
+  std::fprintf(stderr, "ashlar-server: %s\n",
+               printable(client::hide_passwords(status.message())).c_str());
   return static_cast<int>(status.code());
 }
 
 int run(int argc, char** argv) {
-  const Result<Flags> flags = parse_flags(argc, argv);
+  const client::ProgramArguments arguments(argc, argv);
+  const Result<Flags> flags = parse_flags(argc, arguments.values());
   if (!flags.ok()) return refuse(flags.status());
   if (!flags->answer.empty()) {
     std::fputs(flags->answer.c_str(), stdout);

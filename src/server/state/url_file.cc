@@ -1,7 +1,8 @@
 #include "server/state/url_file.h"
 
 #include <filesystem>
-#include <fstream>
+
+#include "env/posix/posix_env.h"
 
 namespace ashlar::redis {
 namespace {
@@ -20,7 +21,10 @@ std::string url_of(const Settings& settings) {
 }  // namespace
 
 void write_url_file(const Settings& settings) {
-  if (settings.env == nullptr) std::ofstream(settings.dir + "/SERVER") << url_of(settings) << '\n';
+  if (settings.env != nullptr) return;
+  remove_url_file(settings);
+  const auto file = real_env()->open_file(settings.dir + "/SERVER", {.mode = OpenMode::kCreate});
+  if (file.ok()) static_cast<void>((*file)->write(0, url_of(settings) + '\n').ok());
 }
 
 void remove_url_file(const Settings& settings) {
