@@ -1,6 +1,5 @@
 // A file to import, in any format. Every document read from it is JSON, and the result does not
-// depend on how the bytes arrive: at once from a file, or a few at a time from a pipe. Only
-// a guessed key field that turns out to be unusable is found earlier in a file than in a pipe.
+// depend on how the bytes arrive: at once from a file, or a few at a time from a pipe.
 #include <algorithm>
 #include <cstdint>
 #include <string>
@@ -20,7 +19,6 @@ constexpr std::size_t kMostResults = 2000;
 struct Reading {
   std::vector<std::string> results;
   bool has_failed = false;
-  bool is_numbered = false;  // from the first document on
 };
 
 std::string checked_result(const tools::SourceEntry& read, bool makes_keys) {
@@ -31,7 +29,7 @@ std::string checked_result(const tools::SourceEntry& read, bool makes_keys) {
     ASHLAR_CHECK(read.entry.value.starts_with('{'));
     ASHLAR_CHECK(read.entry.key.empty() == read.is_numbered);
     ASHLAR_CHECK(tools::is_compact_json(read.entry.value));
-    ASHLAR_CHECK(!read.entry.is_document || check_json_document(read.entry.value).ok());
+    ASHLAR_CHECK(check_json_document(read.entry.value).ok());
   }
   return line + read.entry.key + " " + read.entry.value;
 }
@@ -55,12 +53,10 @@ Reading read_all(std::string_view file, const tools::SourceOptions& options, boo
   const auto source = tools::open_source(std::move(raw), options, [](const std::string&) {});
   reading.has_failed = !source.ok();
   if (source.ok() && (*source)->left_out() != nullptr) return reading;  // see rdb_fuzz.cc
-  bool is_first = true;
   for (tools::SourceEntry read; !reading.has_failed && reading.results.size() < kMostResults;) {
     const Result<bool> found = (*source)->next(&read);
     reading.has_failed = !found.ok();
     if (!found.ok() || !*found) break;
-    if (read.problem.ok() && std::exchange(is_first, false)) reading.is_numbered = read.is_numbered;
     reading.results.push_back(checked_result(read, (*source)->makes_keys()));
   }
   return reading;
@@ -77,11 +73,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     options.numbers_keys = is_lenient && size % 2 == 0;
     if (is_lenient && size % 5 == 0) options.encoding = "shift_jis";
     const auto whole = import_fuzz::read_all(file, options, false);
-    auto piped = import_fuzz::read_all(file, options, true);
-    if (whole.is_numbered && !piped.is_numbered) {
-      options.numbers_keys = true;
-      piped = import_fuzz::read_all(file, options, true);
-    }
+    const auto piped = import_fuzz::read_all(file, options, true);
     // Damaged gzip yields more or less text before its error, depending on the block sizes.
     if (file.starts_with('\x1f') && (whole.has_failed || piped.has_failed)) continue;
     ASHLAR_CHECK(whole.has_failed == piped.has_failed && whole.results == piped.results);

@@ -190,9 +190,10 @@ seq 2000 | awk '{ printf "{\"key\": \"e%04d\", \"value\": 1, \"expires_at_ms\": 
 expect 'expiry times are exact' 0 "$(cat exact)" "$program" exactly export
 printf '%s\n' '{"key": "half", "value": {"p":19.90,"s":"\ud83d","\udc00":1e2}}' \
   '{"key": "twice", "value": {"p":1,"p":2}}' >odd
-expect 'import takes a lone surrogate' 0 '' "$program" oddly import odd
-complains 'line 2, stored as text, which queries cannot read'
-expect 'and export gives it back' 0 "$(cat odd)" "$program" oddly export
+expect 'import refuses a name that stands twice' 2 '' "$program" oddly import odd
+complains 'line 2, queries could not read the value'
+expect 'import takes a lone surrogate' 0 '' "$program" oddly import odd --format entries
+expect 'and export gives it back' 0 "$(head -1 odd)" "$program" oddly export --prefix half
 expect 'CSV shows numbers as stored' 0 $'key,p,s\r\nhalf,19.90,\\ud83d\r' \
   "$program" oddly find where p exists select p, s --format csv
 expect 'and so does a table' 0 1 sh -c "'$program' oddly find --format table | grep -c '19.90.*1e2'"
@@ -213,7 +214,7 @@ printf '{"key": "a", "value": 1}\n{"key": "b", "value": }\n{"key": "c", "value":
 expect 'a bad line ends the import' 2 '' "$program" partly import bad
 complains 'bad, line 2, column 23:'
 omits 'left out'
-expect 'what stood before it is there' 0 a "$program" partly keys
+expect 'and nothing is stored' 1 '' test -e partly
 expect 'bad lines can be left out' 1 '{"imported": 2, "expired": 0, "bad": 1}' \
   "$program" partly import bad --skip-bad --json
 expect 'then the others are there' 0 $'a\nc' "$program" partly keys

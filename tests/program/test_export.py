@@ -53,13 +53,27 @@ def test_a_document_with_too_many_fields_stays_whole(ashlar):
 def test_other_endings_keep_json_lines(ashlar):
     fill(ashlar, {"a": 1})
     lines = ashlar("export").stdout
-    assert "does not write .xlsx" in ashlar("export", "out.xlsx").err
-    assert "JSON Lines" in ashlar("export", "out.json").err
-    ashlar("export", "out.csv", "--format", "jsonl")
-    ashlar("export", "out.jsonl.gz")
+    assert "does not write .xlsx" in ashlar("export", "out.xlsx", code=2).err
+    assert not (ashlar.folder / "out.xlsx").exists()
     for name in ("out.xlsx", "out.json", "out.csv"):
+        ashlar("export", name, "--format", "jsonl")
         assert (ashlar.folder / name).read_bytes() == lines
+    ashlar("export", "out.jsonl.gz")
     assert gzip.decompress((ashlar.folder / "out.jsonl.gz").read_bytes()) == lines
+
+
+def test_the_ending_json_chooses_an_array(ashlar):
+    load(ashlar, json_lines([{"key": "a", "value": {"n": 1}},
+                             {"key": "s", "type": "set", "elements": ["m"]}]))
+    ashlar("index", "create", "numbers", "fields n")
+    lines = ashlar("export", "--with-indexes").stdout
+    ashlar("export", "out.json.gz", "--with-indexes")
+    assert json.loads(gzip.decompress((ashlar.folder / "out.json.gz").read_bytes())) == [
+        json.loads(line) for line in lines.splitlines()]
+    ashlar.run("copy", "import", "out.json.gz")
+    assert ashlar.run("copy", "export", "--with-indexes").stdout == lines
+    ashlar("find", "--output", "none.json", "where n = 2", code=1)
+    assert json.loads((ashlar.folder / "none.json").read_text()) == []
 
 
 def test_a_table_says_what_it_omits(ashlar):
@@ -158,19 +172,18 @@ def test_a_field_named_key_survives_a_table(ashlar):
     assert stored(ashlar, "copy") == values
 
 
-def test_export_names_exactly_the_fields_that_an_import_would_change(ashlar):
+@pytest.mark.parametrize("name", ["out.csv", "out.tsv"])
+def test_every_value_survives_a_table(ashlar, name):
     fields = {"digits": ["12", "7"], "blank": ["", "x"], "mixed": [1, "x"], "zip": [1, 2],
               "word": ["true", "NA"], "json": ["[1]", "{}"], "lines": ["a\r\nb", "c"],
-              "signed": ["-1", "+2"], "list": [[1], {}], "real": [1.5, -2], "text": ["1", "x"]}
-    values = {str(at): {name: pair[at] for name, pair in fields.items()} for at in (0, 1)}
-    values["0"]["rare"] = 1
+              "signed": ["-1", "+2"], "list": [[1], {}], "real": [1.5, -2], "text": ["1", "x"],
+              "day": ["3/4/2025", "$5"], "mass": [1.234, None], "guard": ["'[1]", " 7"],
+              "rows": ["a" + ",\t" * 20 + "\nb", "null"]}
+    values = {str(at): {field: pair[at] for field, pair in fields.items()} for at in (0, 1)}
     fill(ashlar, values)
-    message = ashlar("export", "out.csv").err
-    ashlar.run("copy", "import", "out.csv")
-    copy = stored(ashlar, "copy")
-    for name in values["0"]:
-        has_changed = any(copy[key][name] != row.get(name, ...) for key, row in values.items())
-        assert (f'"{name}"' in message) == has_changed, name
+    assert "warning" not in ashlar("export", name).err
+    ashlar.run("copy", "import", name)
+    assert stored(ashlar, "copy") == {key: {"key": key, **row} for key, row in values.items()}
 
 
 def test_a_query_guards_formulas_and_quotes_padded_cells(ashlar):

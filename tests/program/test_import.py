@@ -170,7 +170,7 @@ def test_without_a_key_field_it_says_what_to_type(ashlar, content):
     json_lines({"id": "k", "n": n} for n in range(3)),
     "id,n\nk,0\nk,1\nk,2\n"], ids=range(3))
 def test_replaced_lines_are_counted(ashlar, content):
-    key = [] if "value" in content else ["--key", "id"]
+    key = [] if "value" in content else ["--key", "id", "--keep-last"]
     for options in (["--check"], [], ["--batch", "1"]):
         assert "2 lines replaced earlier ones" in load(ashlar, content, *key, *options).err
     assert stored(ashlar) == {"k": {"id": "k", "n": 2}}

@@ -10,6 +10,7 @@ import re
 import shutil
 import subprocess
 import tempfile
+import textwrap
 import time
 
 import pytest
@@ -56,7 +57,7 @@ def serving(command, probe, environment, user=None):
 
 
 def expect_rows(ashlar, dump, client, environment, **more):
-    """Runs the command in the warning about the dump, and the manual's for that client."""
+    """Runs the command in the refusal of the dump, and the manual's for that client."""
     advice = re.search(r"type: (.*)", load(ashlar, dump, code=None).err)[1]
     for word, meaning in [("DATABASE", "shop"), ("TABLE", "tool"), ("FILE", "dump.sql"),
                           ("'COLUMN', COLUMN, ...", "'id', id, 'name', name, 'price', price")]:
@@ -111,10 +112,7 @@ def test_pandas(ashlar, monkeypatch):
     monkeypatch.chdir(ashlar.folder)
     time_of_sale = "2024-01-12T09:30:00.123456"
     frame = pandas.DataFrame(ROWS).assign(sold=pandas.Timestamp(time_of_sale)).set_index("id")
-    warning = load(ashlar, json.dumps({"name": {"0": "a", "1": "b"}, "n": {"0": 1, "1": 2}})).err
-    advised = "df." + re.search(r"to_json\(.*?\)", warning)[0]
-    for name, call in ("advised", advised), ("documented", re.search(r"df\.to_json.*", MANUAL)[0]):
-        eval(call, {"df": frame, "FILE": "tools.json"})
-        assert "warning" not in ashlar.run(name, "import", "tools.json").err
-        assert stored(ashlar, name) == {str(row["id"]): {**row, "sold": time_of_sale}
-                                        for row in ROWS}
+    advice = re.search(r"### pandas\n\n((    .*\n)+)", MANUAL)[1]
+    exec(textwrap.dedent(advice), {"df": frame, "json": json})
+    ashlar("import", "tools.json")
+    assert stored(ashlar) == {str(row["id"]): {**row, "sold": time_of_sale} for row in ROWS}

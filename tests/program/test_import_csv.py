@@ -80,7 +80,7 @@ def test_column_types(ashlar):
         "balance": (['"1,234.50"', "−2"], [1234.5, -2]),
         "ratio": (["1.234", "0"], [1.234, 0]),
         "active": (["TRUE", "false"], [True, False]),
-        "day": (["01/02/2024", "2024-02-01"], ["01/02/2024", "2024-02-01"]),
+        "day": (["13/02/2024", "2024-02-01"], ["2024-02-13", "2024-02-01"]),
     }
     rows = [",".join(cells[row] for cells, _ in columns.values()) for row in (0, 1)]
     load(ashlar, "\n".join([",".join(columns), *rows]), "--key", "order")
@@ -96,30 +96,30 @@ def test_the_last_row_of_a_long_pipe_decides_the_type(ashlar):
     assert [ashlar("getpath", key, "$.code").out for key in (5, 1000)] == ['"5"\n', '"007"\n']
 
 
-def test_a_word_among_numbers_gets_a_warning_and_a_remedy(ashlar):
-    content = "id,age,room\n1,30,1\n2,NaN,2\n3,50,3\n"
-    message = load(ashlar, content).err
-    assert '"NaN" in line 3' in message and "--null" in message
-    assert [row["age"] for row in stored(ashlar).values()] == ["30", "NaN", "50"]
-    load(ashlar, content, "--null", "n/a,NaN", "--text", "room")
+def test_a_word_among_numbers_is_refused_with_a_remedy(ashlar):
+    content = "id,age,room\n1,30,1\n2,unknown,2\n3,50,3\n"
+    message = refused(ashlar, content)
+    assert 'line 3, "unknown"' in message and "--null" in message
+    load(ashlar, content, "--null", "n/a,unknown", "--text", "room")
     assert [(row["age"], row["room"]) for row in stored(ashlar).values()] == [
         (30, "1"), (None, "2"), (50, "3")]
 
 
-@pytest.mark.parametrize("amount", ["$12.50", "12,5 €", "3 kg", "40%", "(2.25)", "2.25-"])
-def test_amounts_stay_text_with_a_warning(ashlar, amount):
-    message = load(ashlar, f"id;n;street\na;{amount};12 Elm Row\n").err
-    assert f'"{amount}" in line 2 has a unit' in message and message.count("warning") == 1
-    assert stored(ashlar)["a"]["n"] == amount
+@pytest.mark.parametrize("amount, number", [
+    ("$12.50", 12.5), ("12,5 €", 12.5), ("3 kg", 3), ("40%", 40), ("(2.25)", -2.25),
+    ("2.25-", -2.25)])
+def test_amounts_are_numbers(ashlar, amount, number):
+    load(ashlar, f"id;n;street\na;{amount};12 Elm Row\n")
+    assert stored(ashlar)["a"] == {"id": "a", "n": number, "street": "12 Elm Row"}
 
 
-def test_mixed_decimal_marks_are_text(ashlar):
-    assert '"2,5" in line 3' in load(ashlar, "id;n\na;1.5\nb;2,5\n").err
-    assert [row["n"] for row in stored(ashlar).values()] == ["1.5", "2,5"]
+def test_mixed_decimal_marks_are_refused(ashlar):
+    assert 'line 3, "2,5"' in refused(ashlar, "id;n\na;1.5\nb;2,5\n")
 
 
 @pytest.mark.parametrize("content, as_point, as_comma", [
     ("id;n\na;1.234\n", 1.234, 1234), ("id;n\na;1,234\n", 1234, 1.234),
+    ("id\tn\na\t1.234\nb\t950\n", 1.234, 1234),
     ('id,n\na,"1,234"\n', 1234, 1.234), ('id,n,list\na,1.234,"3,7"\n', 1.234, 1234)])
 def test_an_ambiguous_number_needs_an_option(ashlar, content, as_point, as_comma):
     message = refused(ashlar, content)
@@ -139,8 +139,8 @@ def test_no_column_is_lost_for_its_name(ashlar):
     assert stored(ashlar)["k"] == {"id": "k", "a": 1, "a_2": 2, "column_4": 3}
 
 
-def test_short_rows_get_nulls_and_a_warning(ashlar):
-    assert "first in line 3" in load(ashlar, "id,a,b\n1,x,y\n2,x\n").err
+def test_short_rows_get_nulls(ashlar):
+    load(ashlar, "id,a,b\n1,x,y\n2,x\n")
     assert stored(ashlar)["2"] == {"id": 2, "a": "x", "b": None}
 
 
@@ -190,9 +190,9 @@ def test_codes_keep_their_text(ashlar):
     assert stored(ashlar) == {"007": {"id": "007", **dict.fromkeys(names, "5550100123")}}
 
 
-def test_a_point_that_may_separate_thousands_in_tsv_gets_a_warning(ashlar):
-    assert "--decimal comma" in load(ashlar, "id\tn\n1\t1.234\n2\t950\n").err
-    assert "warning" not in load(ashlar, "id\tn\n1\t1.234\n2\t9.5\n").err
+def test_another_cell_settles_the_point_in_tsv(ashlar):
+    load(ashlar, "id\tn\n1\t1.234\n2\t9.5\n")
+    assert stored(ashlar)["1"]["n"] == 1.234
 
 
 def test_a_column_with_a_dot_gets_a_note_on_how_to_query_it(ashlar):

@@ -1,4 +1,4 @@
-"""Tables whose quotes, header or types are easy to misread get the right values or a warning."""
+"""Tables whose quotes, header or types are easy to misread get the right values or a refusal."""
 
 import pytest
 from imports import load, refused, stored
@@ -27,27 +27,28 @@ def load_column(ashlar, cells, *options, name="n"):
     (["73000000000000000", "12"], [73000000000000000, 12]),
     (["12345678901234567", "0.5"], [12345678901234567, 0.5]),
     (['"1.50"', '"2"'], [1.5, 2]),
-], ids=range(11))
+    (["?"] * 300 + ["4"], [None] * 300 + [4]),
+    (["12345678901234567", "8"], ["12345678901234567", "8"]),
+    (["5", '"6,8"'], [5, 6.8]),
+], ids=range(14))
 def test_clear_columns_need_no_warning(ashlar, cells, values):
     assert load_column(ashlar, cells) == (values, "")
 
 
 @pytest.mark.parametrize("cells, options, values", [
-    (["?"] * 300 + ["4"], ["--null", "?"], [None] * 300 + [4]),
+    (["none"] * 300 + ["4"] * 4, ["--null", "none"], [None] * 300 + [4] * 4),
     (["+1", "+44"], ["--numeric", "n"], [1, 44]),
-    (["12345678901234567", "8"], ["--numeric", "n"], [12345678901234567, 8]),
-    (["1 200", "8"], ["--numeric", "n"], [1200, 8]),
-    (["5", '"6,8"'], ["--text", "n"], ["5", "6,8"]),
-], ids=range(5))
-def test_doubtful_columns_get_a_warning_with_a_remedy(ashlar, cells, options, values):
-    warning = load_column(ashlar, cells)[1]
-    assert 'column "n"' in warning and options[0] in warning
-    found, warning = load_column(ashlar, cells, *options)
-    assert found == values and "column" not in warning
+    (["415 555 012"], ["--numeric", "n"], [415555012]),
+    (["5", '"6,8"', '"1,2,3"'], ["--text", "n"], ["5", "6,8", "1,2,3"]),
+], ids=range(4))
+def test_doubtful_columns_are_refused_with_a_remedy(ashlar, cells, options, values):
+    message = refused(ashlar, "id,n\n" + "".join(f"k{at},{n}\n" for at, n in enumerate(cells)))
+    assert 'column "n"' in message and options[0] in message
+    assert load_column(ashlar, cells, *options) == (values, "")
 
 
 def test_numeric_takes_codes_and_refuses_words(ashlar):
-    assert 'line 3, --numeric: "x"' in refused(ashlar, "id,n\na,1\nb,x\n", "--numeric", "n")
+    assert 'line 3, "x"' in refused(ashlar, "id,n\na,1\nb,x\n", "--numeric", "n")
     assert "no column" in refused(ashlar, "id,n\na,1\n", "--numeric", "m")
     assert load_column(ashlar, ["007", "00", "5.", "2E3"], "--numeric", "zip", name="zip") == (
         [7, 0, 5, 2000], "")
@@ -63,7 +64,7 @@ def test_quotes_mean_text_where_numbers_are_bare(ashlar):
 @pytest.mark.parametrize("end", ["\n", "\r\n"])
 def test_stray_quotes_in_tsv_join_no_rows(ashlar, end):
     content = 'id\tpart\tn\na\t"big\t1\nb\tnut\t2\nc\tpipe 3"\t3\nd\t"two\nlines"\t4\n'
-    assert "quote in line 2" in warnings_of(load(ashlar, content.replace("\n", end)))
+    assert not warnings_of(load(ashlar, content.replace("\n", end)))
     assert [(row["part"], row["n"]) for row in stored(ashlar).values()] == [
         ('"big', 1), ("nut", 2), ('pipe 3"', 3), ("two\nlines", 4)]
     assert "2 entries checked" in load(ashlar, content, "--quoting", "standard", "--check").err
@@ -71,8 +72,8 @@ def test_stray_quotes_in_tsv_join_no_rows(ashlar, end):
 
 @pytest.mark.parametrize("content", [
     'id,part\na,"big\nb,3"\n', 'id\tpart\tn\na\t"big\nb\t3"\t1\n'])
-def test_other_quotes_that_may_join_rows_get_a_warning(ashlar, content):
-    assert "quote in line 2" in warnings_of(load(ashlar, content, "--check"))
+def test_other_quotes_that_may_join_rows_are_refused(ashlar, content):
+    assert "line 2, a quote joins" in refused(ashlar, content)
     load(ashlar, content, "--quoting", "none")
     assert [row["part"] for row in stored(ashlar).values()] == ['"big', '3"']
 
@@ -90,7 +91,7 @@ def test_headers_with_unnamed_columns(ashlar, content, first):
 
 
 @pytest.mark.parametrize("first, second", [
-    ("-4,50", "12,90"), ("1.204,50", "3"), ("03.01.2025", "04.01.2025"), ("9:30", "11:05"),
+    ("-4,50", "12,90"), ("1.204,50", "3"), ("03.01.2025", "14.01.2025"), ("9:30", "11:05"),
     ("2025-01-03T09:30:00Z", "2025-01-04T10:00:00Z"), ("3 Jan 2025", "14 Feb 2025"),
     ("$4.50", "$18"), ("007", "012"), ("+3", "-1"), ("1987", "2001"), ("TRUE", "false"),
     ("a@b.example", "c@d.example"), ("INV-9", "INV-10"), ("+34 600 100", "(555) 010-0123"),
@@ -121,12 +122,15 @@ def test_the_first_line_stays_the_header(ashlar, content, options):
 
 
 def test_a_table_of_words_says_how_to_keep_its_first_row(ashlar):
+    assert "--columns" in refused(ashlar, "elm,oval\noak,lobed\nbeech,oval\n")
+    assert "--columns" in refused(ashlar, "Ione,Rome\nTamsin,Cork\n")
     assert "--columns" in load(ashlar, "elm,oval\noak,lobed\n").err
-    assert "--columns" in warnings_of(load(ashlar, "elm,oval\noak,lobed\nbeech,oval\n"))
+    load(ashlar, "Name,Home\nIone,Rome\nTamsin,Cork\n")
 
 
-def test_a_header_that_may_be_data_gets_a_warning(ashlar):
-    assert "--header" in warnings_of(load(ashlar, "tree,,\nelm,a,b\noak,c,d\n"))
+def test_a_header_that_may_be_data_is_refused(ashlar):
+    assert "--header 2" in refused(ashlar, "tree,,\nelm,a,b\noak,c,d\n")
+    load(ashlar, "tree,,\nelm,a,b\noak,c,d\n", "--header", "2")
 
 
 def test_import_and_queries_show_how_to_write_a_name_with_a_space(ashlar):

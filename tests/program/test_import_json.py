@@ -14,8 +14,9 @@ def test_long_ids_and_numbers_keep_their_digits(ashlar):
         f"t:912345678901234567{n}\t{line}" for n, line in enumerate(lines)]
 
 
-def test_a_rounded_id_gets_a_warning(ashlar):
-    assert '"9.12e+18" seems to have been rounded' in load(ashlar, '{"id": 9.12e+18}').err
+def test_a_rounded_id_is_refused(ashlar):
+    assert '"9.12e+18" seems to have been rounded' in refused(ashlar, '{"id": 9.12e+18}')
+    assert "line 3, the id" in refused(ashlar, "id;n\n5;1\n9,12E+18;2\n")
 
 
 @pytest.mark.parametrize("document, options, key", [
@@ -41,7 +42,7 @@ def test_entries_take_a_prefix(ashlar):
 def test_a_document_among_entries_is_refused(ashlar):
     done = load(ashlar, '{"key": "a", "value": 1}\n{"key": "b", "valeu": 2}\n', code=2)
     assert 'line 2, column 14: unknown member "valeu"' in done.err and "--key FIELD" in done.err
-    assert stored(ashlar) == {"a": 1}
+    assert not (ashlar.folder / "db").exists()
 
 
 @pytest.mark.parametrize("first", [
@@ -88,9 +89,28 @@ def test_faults_are_named_with_their_place(ashlar, content, place, words):
     ('[{"id": 1}\n{"id": 2}]', "line 2, column 1: a comma is missing"),
     ('{"id": 1}\r{"n": 2}', 'line 2, the key field "id" is missing'),
 ])
-def test_what_precedes_a_fault_is_stored(ashlar, content, words):
-    assert words in load(ashlar, content, code=2).err
-    assert stored(ashlar) == {"1": {"id": 1}}
+def test_a_file_is_checked_before_anything_is_stored(ashlar, content, words):
+    assert words in refused(ashlar, content)
+
+
+def test_a_corrected_file_is_stored_once_and_a_pipe_up_to_its_fault(ashlar):
+    content = '{"n": 1}\n{"n": 2}\n{"n": x}\n'
+    assert "line 3" in refused(ashlar, content)
+    load(ashlar, content.replace("x", "3"))
+    assert len(stored(ashlar)) == 3
+    ashlar.run("piped", "import", "-", stdin=content, code=2)
+    assert len(stored(ashlar, "piped")) == 2
+
+
+@pytest.mark.parametrize("value", ['{"a":1,"a":2}', '{"a":%s}' % ("[" * 256 + "]" * 256)],
+                         ids=["twice", "deep"])
+def test_what_queries_could_not_read_is_refused(ashlar, value):
+    entry = f'{{"key": "k", "value": {value}}}'
+    assert "line 1" in refused(ashlar, value, "--number")
+    assert "--format entries" in refused(ashlar, entry)
+    load(ashlar, entry, "--format", "entries")
+    ashlar.run("copy", "import", "-", stdin=ashlar("export").stdout)
+    assert ashlar.run("copy", "get", "k").out == value + "\n"
 
 
 def test_a_broken_element_of_an_indented_array_is_skipped_whole(ashlar):
@@ -182,8 +202,8 @@ def test_a_named_array_must_be_there(ashlar, content, words):
     assert words in refused(ashlar, content, "--array", "users")
 
 
-def test_entries_with_an_unknown_member_get_a_warning(ashlar):
-    assert "stored whole" in load(ashlar, '{"key": "a", "value": 1, "ttl": 5}').err
+def test_entries_with_an_unknown_expiry_are_refused(ashlar):
+    assert "expires_at_ms" in refused(ashlar, '{"key": "a", "value": 1, "ttl": 5}')
 
 
 @pytest.mark.parametrize("text", ["a", "a" * 3_000_000], ids=["held", "too large to hold"])

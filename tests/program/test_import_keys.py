@@ -36,7 +36,7 @@ both_forms = pytest.mark.parametrize("form", [as_csv, json_lines])
 @every_form
 def test_a_guessed_key_that_repeats_gives_way_to_numbers(ashlar, form):
     message = load(ashlar, form(VISITS)).err
-    assert 'warning: the field "id" repeats "elm"' in message and "--key" in message
+    assert 'the field "id" repeats "elm"' in message and "--key" in message
     assert stored(ashlar) == numbered(VISITS)
 
 
@@ -115,7 +115,7 @@ def test_composite_keys(ashlar, form, options):
 
 def test_different_parts_never_make_the_same_key(ashlar):
     load(ashlar, "a,b\nx:y,z\nx,y:z\nx%3Ay,z\n", "--key", "a,b")
-    assert set(stored(ashlar)) == {"x%3Ay:z", "x:y:z", "x%253Ay:z"}
+    assert set(stored(ashlar)) == {"x%3ay:z", "x:y%3az", "x%253Ay:z"}
 
 
 def test_a_key_column_may_have_a_comma_in_its_name(ashlar):
@@ -130,9 +130,64 @@ def test_a_single_record_with_an_array_keeps_its_other_fields(ashlar, options):
     assert stored(ashlar) == {"1": plot}
 
 
-def test_skipped_fields_of_a_wrapper_are_named(ashlar):
-    message = load(ashlar, '{"owner": "Wren", "trees": [{"id": 1}]}').err
-    assert message.startswith("warning:") and '"owner"' in message
+@pytest.mark.parametrize("fields", ['"owner": "Wren"', '"total": 42, "status": "paid"'])
+def test_no_field_beside_an_array_is_dropped(ashlar, fields):
+    content = f'{{{fields}, "trees": [{{"id": 1}}]}}'
+    message = refused(ashlar, content)
+    assert fields.split(":")[0] in message and '--array "trees"' in message
+    load(ashlar, content, "--format", "json")
+    assert stored(ashlar) == {"1": json.loads(content)}
+
+
+@both_forms
+@pytest.mark.parametrize("other", [
+    {"item": "rope", "price": 9}, {"name": "Wren"}, {"name": "rope", "age": 2, "price": 9}])
+def test_a_guessed_key_replaces_no_other_table(ashlar, form, other):
+    users = [{"id": 1, "name": "Wren", "age": 31}, {"id": 2, "name": "Basil", "age": 44}]
+    load(ashlar, form(users))
+    content = form([{"id": 7, **other}, {"id": 2, **other}])
+    for done in (load(ashlar, content, code=2), load(ashlar, content, "--check", code=2),
+                 ashlar("import", "-", stdin=content, code=2)):
+        assert 'the key "2" would replace' in done.err and "--prefix" in done.err
+    assert stored(ashlar) == numbered(users)
+    load(ashlar, content, "--replace")
+    assert stored(ashlar)["2"] == {"id": 2, **other}
+
+
+@both_forms
+def test_the_same_table_updates_also_with_a_new_column(ashlar, form):
+    rows = [{"id": n, "name": f"n{n}", "age": n % 7} for n in range(1, 600)]
+    load(ashlar, form(rows))
+    rows = [{**row, "age": 9} for row in rows]
+    assert "599 entries that the database had" in load(ashlar, form(rows)).err
+    rows = [{**row, "city": "Cork"} for row in rows]
+    ashlar("import", "-", stdin=form(rows))
+    assert stored(ashlar) == numbered(rows)
+
+
+def test_a_guessed_key_replaces_no_collection(ashlar):
+    load(ashlar, json_lines([{"key": "oak", "type": "set", "elements": ["m"]},
+                             {"key": "x", "value": 1}]))
+    assert "line 3, the key" in load(ashlar, as_csv(VISITS[:2]), code=2).err
+
+
+@both_forms
+def test_rows_with_one_key_must_be_equal(ashlar, form):
+    assert '"elm"' in refused(ashlar, form(VISITS), "--key", "id")
+    assert "--keep-last" in ashlar("import", "-", "--key", "id", stdin=form(VISITS), code=2).err
+    load(ashlar, form(VISITS[:2] * 2), "--key", "id")
+    load(ashlar, form(VISITS), "--key", "id", "--keep-last")
+    assert stored(ashlar) == {row["id"]: row for row in VISITS}
+
+
+@pytest.mark.long
+def test_rows_that_differ_are_found_beyond_what_memory_holds(ashlar):
+    content = as_csv([{"id": n % 400_000, "n": n} for n in range(400_001)])
+    assert "line 400002," in refused(ashlar, content, "--key", "id")
+
+
+def test_ids_that_are_one_number_lose_no_row(ashlar):
+    assert 'the key "1" too' in refused(ashlar, "id,n\n1,a\n1.0,b\n")
 
 
 @pytest.mark.parametrize("wrapper, options", [

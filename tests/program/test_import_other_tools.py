@@ -1,11 +1,12 @@
-"""Files that SQL databases and pandas write give the right rows, or a warning with the remedy."""
+"""Files that SQL databases and pandas write give the right rows, or a refusal with the remedy."""
 
 import json
+import re
 import subprocess
 
 import pytest
 
-from imports import load, stored
+from imports import json_lines, load, refused, stored
 
 TOOLS = [{"name": "chisel", "price": 12.5}, {"name": "rasp", "price": None},
          {"name": "saw", "price": 7}]
@@ -14,6 +15,12 @@ TABLE = "CREATE TABLE tool(name TEXT);\nINSERT INTO tool VALUES('rasp');\n"
 
 def warnings(done):
     return "\n".join(line for line in done.err.splitlines() if line.startswith("warning:"))
+
+
+def converted(ashlar, content):
+    """The output of the jq command with which the file is refused."""
+    command = re.search(r"type: (jq .*) FILE", refused(ashlar, content))[1]
+    return subprocess.check_output(f"{command} input", shell=True, cwd=ashlar.folder)
 
 
 def by_column(*index):
@@ -28,7 +35,7 @@ def by_column(*index):
     ("/*M!999999\\- enable the sandbox mode */\n-- MariaDB dump 10.19\n" + TABLE, "mysql"),
 ])
 def test_an_sql_dump_gets_the_command_for_its_database(ashlar, dump, client):
-    assert f"type: {client} " in warnings(load(ashlar, dump, code=None))
+    assert f"type: {client} " in refused(ashlar, dump)
     assert "an SQL dump" not in load(ashlar, dump, "--format", "csv", code=None).err
 
 
@@ -36,14 +43,13 @@ def test_an_sql_dump_gets_the_command_for_its_database(ashlar, dump, client):
     by_column("0", "1", "2"), by_column("7", "3", "12"), by_column("a", "b", "c"),
     {"columns": ["name", "price"], "index": [0, 1, 2], "data": [[*t.values()] for t in TOOLS]},
     {"columns": ["name", "price"], "data": [[*t.values()] for t in TOOLS]},
+    {name: [tool[name] for tool in TOOLS] for name in TOOLS[0]},
 ])
 def test_a_pandas_table_gets_a_command_that_gives_its_rows(ashlar, table):
-    warning = warnings(load(ashlar, json.dumps(table)))
-    assert 'orient="table"' in warning
-    assert len(stored(ashlar)) == (1 if "data" in table else 2)
-    rows = subprocess.check_output(["jq", warning.split("'")[1], ashlar.folder / "input"])
+    rows = converted(ashlar, json.dumps(table))
     assert not warnings(ashlar.run("rows", "import", "-", stdin=rows))
     index = table.get("index", range(3)) if "data" in table else table["name"]
+    index = range(3) if isinstance(table.get("name"), list) else index
     assert list(stored(ashlar, "rows").values()) == [
         {"index": row, **tool} for row, tool in zip(index, TOOLS)]
 
@@ -55,20 +61,37 @@ def test_a_pandas_table_with_a_schema_gives_its_rows(ashlar):
 
 
 @pytest.mark.parametrize("content, options, keys", [
-    ("id,name\n1.0,rasp\n20.0,saw\n", [], ["1.0", "20.0"]),
-    ("id;name\n1,0;rasp\n20,0;saw\n", [], ["1,0", "20,0"]),
-    ('{"id": 1}\n{"id": 20.0}\n', [], ["1", "20.0"]),
-    ('[{"a": 1.0}, {"a": 20.0}]', ["--key", "a", "--prefix", "t:"], ["t:1.0", "t:20.0"]),
+    ("id,name\n1.0,rasp\n20.0,saw\n", [], ["1", "20"]),
+    ("id;name\n1,0;rasp\n20,0;saw\n", [], ["1", "20"]),
+    ('{"id": 1}\n{"id": 20.0}\n', [], ["1", "20"]),
+    ('[{"a": 1.0, "b": "10:30"}]', ["--key", "a,b", "--prefix", "t:"], ["t:1:10%3a30"]),
+    ("id,name\n1.0,rasp\n1.1,saw\n", [], ["1.0", "1.1"]),
+    ('{"id": "1.0"}\n', [], ["1.0"]),
+    ('{"id": "1.0"}\n', ["--integer-keys"], ["1"]),
 ])
 def test_whole_numbers_with_a_fraction_as_keys(ashlar, content, options, keys):
-    assert warnings(load(ashlar, content, *options)).count("--integer-keys") == 1
+    load(ashlar, content, *options)
     assert list(stored(ashlar)) == keys
-    assert not warnings(ashlar.run("whole", "import", "input", "--integer-keys", *options))
-    assert list(stored(ashlar, "whole")) == [k.replace(".0", "").replace(",0", "") for k in keys]
 
 
-def test_full_width_digits_get_a_warning(ashlar):
-    assert "full-width digits" in warnings(load(ashlar, "id,price\n1,１２．５\n2,９\n"))
+def test_full_width_digits_are_refused(ashlar):
+    assert "is not a number" in refused(ashlar, "id,price\n1,１２．５\n2,９\n")
+
+
+def test_the_log_of_nedb_gets_a_command_that_gives_its_documents(ashlar):
+    log = [{"_id": "a", "n": 1}, {"_id": "b"}, {"_id": "a", "at": {"$$date": 0}},
+           {"$$indexCreated": {"fieldName": "n"}}, {"_id": "b", "$$deleted": True}]
+    assert "--keep-last" in refused(ashlar, json_lines(log[:3]))
+    ashlar("import", "-", stdin=converted(ashlar, json_lines(log)))
+    assert stored(ashlar) == {"a": {"_id": "a", "at": "1970-01-01T00:00:00Z"}}
+
+
+def test_the_tables_of_tinydb(ashlar):
+    tables = {"tools": {"1": TOOLS[0]}, "sold": {"1": TOOLS[1], "2": TOOLS[2]}}
+    assert '"tools", "sold"; import each with --members' in refused(ashlar, json.dumps(tables))
+    load(ashlar, json.dumps({"_default": {}, "tools": tables["tools"]}))
+    load(ashlar, json.dumps(tables), "--members", "sold", "--prefix", "s:")
+    assert stored(ashlar) == dict(zip(["1", "s:1", "s:2"], TOOLS))
 
 
 @pytest.mark.parametrize("content, options", [

@@ -139,7 +139,7 @@ SINGLE_SERVER_SCRIPT = """
     rollback
     count user:
     import more.jsonl --json --skip-bad
-    import people.csv --key id --prefix user: --json
+    import people.csv --key id --keep-last --prefix user: --json
     set user:twin '{"name": "n37"}'
     """
 # Each is a command line with an exit code above 1.

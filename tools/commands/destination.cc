@@ -21,22 +21,23 @@ std::string lowercase_ending(const std::filesystem::path& path) {
   return to_lower(path.extension().string());
 }
 
+// The ending before any .gz.
+std::string format_ending(const std::filesystem::path& path) {
+  return lowercase_ending(lowercase_ending(path) == ".gz" ? path.stem() : path);
+}
+
 }  // namespace
 
-Result<RowFormat> destination_format(const Output& out, const Arguments& arguments,
-                                     const std::string& path) {
+Result<RowFormat> destination_format(const Arguments& arguments, const std::string& path) {
   if (arguments.has("--format")) return parse_row_format(arguments.value("--format"));
-  std::string ending = lowercase_ending(path);
-  if (ending == ".gz") ending = lowercase_ending(std::filesystem::path(path).stem());
+  const std::string ending = format_ending(path);
   if (ending == ".csv") return RowFormat::kCsv;
   if (ending == ".tsv") return RowFormat::kTsv;
-  if (ending == ".json") {
-    out.note(fmt::format("note: {} gets JSON Lines, one object per line, not one array", path));
-  } else if (std::ranges::find(kUnwrittenEndings, ending) != kUnwrittenEndings.end()) {
-    out.note(
-        fmt::format("warning: {} gets JSON Lines, because Ashlar does not write {} files; the "
-                    "endings .csv, .tsv, .jsonl and .gz choose a format",
-                    path, ending));
+  if (std::ranges::contains(kUnwrittenEndings, ending)) {
+    return Status::invalid_argument(
+        fmt::format("Ashlar does not write {} files; use the ending .csv, which spreadsheets open, "
+                    "or .tsv, .json or .jsonl, with .gz to compress",
+                    ending));
   }
   return RowFormat::kLines;
 }
@@ -45,6 +46,7 @@ Result<std::unique_ptr<OutputFile>> open_destination(const Session& session,
                                                      const Arguments& arguments,
                                                      const std::string& path) {
   ASHLAR_TRY_ASSIGN(auto file, OutputFile::open(path, session.path()));
+  if (!arguments.has("--format") && format_ending(path) == ".json") file->make_array();
   if (!arguments.has("--gzip") && lowercase_ending(path) != ".gz") return file;
   if (file->is_terminal()) {
     return Status::invalid_argument(

@@ -15,13 +15,13 @@ inline constexpr CommandOption kGzipOption = {"--gzip", "", "compress, as the en
 inline constexpr CommandOption kNoGuardOption = {
     "--no-guard", "", "CSV: put no apostrophe before text that looks like a formula"};
 
-// The format that --format names, or else the ending of `path`; JSON Lines if neither does. An
-// ending that promises something else gets a note.
-Result<RowFormat> destination_format(const Output& out, const Arguments& arguments,
-                                     const std::string& path);
+// The format that --format names, or else the ending of `path`; JSON Lines if neither does.
+//   kInvalidArgument  the ending promises a format that is not written, such as .xlsx.
+Result<RowFormat> destination_format(const Arguments& arguments, const std::string& path);
 
-// "-" is standard output. It is compressed with --gzip or the ending .gz. Errors are those of
-// OutputFile::open(), and kInvalidArgument for gzip on a terminal.
+// "-" is standard output. It is compressed with --gzip or the ending .gz. The ending .json makes an
+// array of the lines. Errors are those of OutputFile::open(), and kInvalidArgument for gzip on a
+// terminal.
 Result<std::unique_ptr<OutputFile>> open_destination(const Session& session,
                                                      const Arguments& arguments,
                                                      const std::string& path);

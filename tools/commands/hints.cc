@@ -3,12 +3,18 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
 #include <filesystem>
+#include <map>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "base/ascii.h"
 #include "filter/filter.h"
 #include "tools/import/aof_files.h"
+#include "tools/import/document_keys.h"
+#include "tools/import/json_fields.h"
 #include "tools/input/backslashes.h"
 #include "tools/input/words.h"
 #include "tools/query/query_grammar.h"
@@ -81,6 +87,52 @@ bool hint_for_prefix(Session& session, std::string_view command, std::string_vie
   return true;
 }
 
+bool is_name_byte(char byte) {
+  return std::isalnum(static_cast<unsigned char>(byte)) != 0 || (byte & 0x80) != 0;
+}
+
+// The letters and digits of a name, in lower case.
+std::string folded_name(std::string_view name) {
+  std::string folded = to_lower(name);
+  std::erase_if(folded, [](char byte) { return !is_name_byte(byte); });
+  return folded;
+}
+
+// Names a field that the query spells in another way, such as AGE for age.
+void hint_for_fields(Session& session, const QueryText& query) {
+  constexpr uint64_t kExaminedDocuments = 20;
+  std::string text = query.filter + ' ' + query.field + ' ';
+  for (const std::string& field : query.grouping.by) text.append(field).append(" ");
+  for (const Aggregate& value : query.grouping.values) text.append(value.field).append(" ");
+  std::map<std::string, std::string> words;  // by their folded forms
+  std::string word;
+  for (const char byte : text) {
+    if (is_name_byte(byte) || byte == '_') {
+      word += byte;
+    } else if (!word.empty()) {
+      words.emplace(folded_name(word), word);
+      word.clear();
+    }
+  }
+  if (words.empty()) return;
+  const Snapshot now = session.db().snapshot();
+  std::set<std::string> names;
+  for (const Entry& entry :
+       session.db().prefix(query.prefix, {.limit = kExaminedDocuments, .snapshot = &now})) {
+    if (is_json_object(entry.value)) names.insert_range(member_names(entry.value));
+  }
+  for (const std::string& name : names) {
+    const auto typed = words.find(folded_name(name));
+    if (typed == words.end() || names.contains(typed->second)) continue;
+    const bool is_plain =
+        std::ranges::all_of(name, [](char byte) { return is_name_byte(byte) || byte == '_'; });
+    if (!is_plain && text.contains(name)) continue;
+    session.hint(fmt::format("the documents have the field {}, not {}; write {}",
+                             quoted_excerpt(name), quoted_excerpt(typed->second),
+                             is_plain ? name : "$[" + quoted_excerpt(name) + "]"));
+  }
+}
+
 void hint_for_range(Session& session, const Arguments& arguments) {
   if (hint_for_prefix(session, "prefix", arguments[0])) return;
   if (arguments.size() < 2 || arguments[1].empty()) return;
@@ -111,7 +163,8 @@ void hint_why_nothing(Session& session, std::string_view command, const Argument
     if (arguments[0].ends_with('*')) session.hint(wildcard_hint("keys", arguments[0]));
   } else if (command != "index" && !clause_words(command).empty()) {
     const auto query = parse_query(command, arguments[0]);
-    if (query.ok()) hint_for_prefix(session, command, query->prefix);
+    if (query.ok() && !hint_for_prefix(session, command, query->prefix))
+      hint_for_fields(session, *query);
   }
 }
 

@@ -13,7 +13,7 @@ namespace ashlar::tools {
 // Whether the command's outcome does not tell if anything matched. hint_why_nothing() checks that.
 bool prints_without_matches(std::string_view command);
 
-// For a command that found nothing. It reads at most one key, outside any
+// For a command that found nothing. It reads a few entries, outside any
 // open transaction. The database must be open.
 void hint_why_nothing(Session& session, std::string_view command, const Arguments& arguments);
 

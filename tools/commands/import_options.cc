@@ -46,6 +46,13 @@ Result<char> read_decimal_mark(std::string_view text) {
   return wrong_import_option("--decimal", "point or comma", text);
 }
 
+Result<DateOrder> read_date_order(std::string_view text) {
+  if (text == "dmy") return DateOrder::kDayFirst;
+  if (text == "mdy") return DateOrder::kMonthFirst;
+  if (text == "ymd") return DateOrder::kYearFirst;
+  return wrong_import_option("--dates", "dmy, mdy or ymd", text);
+}
+
 Result<Quoting> read_quoting(std::string_view text) {
   if (text == "standard") return Quoting::kStandard;
   if (text == "none") return Quoting::kNone;
@@ -73,6 +80,10 @@ Status read_table_options(const Arguments& arguments, SourceOptions* options) {
   if (arguments.has("--decimal")) {
     ASHLAR_TRY_ASSIGN(options->decimal_mark, read_decimal_mark(arguments.value("--decimal")));
   }
+  if (arguments.has("--dates")) {
+    ASHLAR_TRY_ASSIGN(options->date_order, read_date_order(arguments.value("--dates")));
+  }
+  options->keeps_all_rows = arguments.has("--all-rows");
   ASHLAR_TRY_ASSIGN(options->header_line, arguments.count("--header", 0));
   if (!is_utf8(arguments.value("--columns"))) {
     return Status::invalid_argument("the names in --columns are not UTF-8");
@@ -89,9 +100,9 @@ Status read_table_options(const Arguments& arguments, SourceOptions* options) {
 
 // Refuses the options that belong to the other kind of source.
 Status check_source_kind(const Arguments& arguments, bool is_redis) {
-  constexpr std::array<std::string_view, 5> kShared = {"--prefix", "--batch", "--skip-bad",
-                                                       "--check", "--with-indexes"};
-  constexpr std::array<std::string_view, 3> kLive = {"--follow", "--verify", "--replace"};
+  constexpr std::array<std::string_view, 6> kShared = {"--prefix", "--batch",        "--skip-bad",
+                                                       "--check",  "--with-indexes", "--replace"};
+  constexpr std::array<std::string_view, 2> kLive = {"--follow", "--verify"};
   for (const CommandOption& option : import_options()) {
     const bool needs_url =
         option.name.starts_with("--source-") || std::ranges::count(kLive, option.name) > 0;
@@ -126,7 +137,8 @@ std::vector<CommandOption> import_options() {
   return {{"--key", "FIELDS", "make each key of these fields, as id,year (_id, id or key)"},
           {"--prefix", "TEXT", "put TEXT before each key"},
           {"--number", "", "number the documents, after the highest number in use"},
-          {"--integer-keys", "", "make the key 1 of the id 1.0"},
+          {"--integer-keys", "", "make the key 1 of the id 1.0, even if that is text"},
+          {"--keep-last", "", "of the lines with one key, store the last"},
           {"--array", "FIELD", "JSON: the documents are in this array, as in {\"users\": […]}"},
           {"--members", "FIELD", "JSON: this object maps keys to documents; . is the outermost"},
           {"--milliseconds", "", "JSON: store every $date as 2026-05-04T07:00:00.000Z"},
@@ -134,6 +146,8 @@ std::vector<CommandOption> import_options() {
           {"--encoding", "NAME", "such as windows-1252 (by the byte order mark, else UTF-8)"},
           {"--delimiter", "CHARACTER", "CSV: the character between cells, or tab"},
           {"--decimal", "MARK", "CSV: point or comma"},
+          {"--dates", "ORDER", "CSV: dmy, mdy or ymd"},
+          {"--all-rows", "", "CSV: also store rows that look like totals, or are cut off"},
           {"--quoting", "HOW", "CSV: standard, or none if quotes are ordinary text"},
           {"--header", "LINE", "CSV: the line with the column names"},
           {"--columns", "NAMES", "CSV: the column names if there is no header, as id,name"},
@@ -146,7 +160,7 @@ std::vector<CommandOption> import_options() {
           {"--source-key-file", "FILE", "Redis: the key of that certificate"},
           {"--source-allow-stale", "", "Redis: copy a replica that has lost its primary"},
           {"--follow", "", "Redis: keep copying changes; Control-C drains them and ends"},
-          {"--replace", "", "with --follow: delete the keys of a target that is not empty"},
+          {"--replace", "", "replace documents with other fields; with --follow, all keys"},
           {"--verify", "", "Redis: compare both sides, after --follow or without copying"},
           {"--with-indexes", "", "also copy the indexes of an Ashlar server"},
           {"--batch", "N", "write N entries in one step (1000)"},

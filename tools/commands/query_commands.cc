@@ -43,7 +43,7 @@ Result<RowFormat> row_format(const Output& out, const Arguments& arguments) {
         "blanks or brackets needs quotes inside the query: '--output \"my list.csv\"'",
         path));
   }
-  if (arguments.has("--format") || path != "-") return destination_format(out, arguments, path);
+  if (arguments.has("--format") || path != "-") return destination_format(arguments, path);
   return out.is_terminal() && !out.json() ? RowFormat::kTable : RowFormat::kLines;
 }
 

@@ -22,11 +22,11 @@
 #include "tools/format/json_lines.h"
 #include "tools/format/units.h"
 #include "tools/import/aof_files.h"
+#include "tools/import/checked_source.h"
 #include "tools/import/document_keys.h"
 #include "tools/import/importer.h"
 #include "tools/import/index_lines.h"
 #include "tools/import/open_source.h"
-#include "tools/import/round_trip.h"
 #include "tools/input/input_file.h"
 #include "tools/input/interrupt.h"
 #include "tools/output/csv_writer.h"
@@ -46,7 +46,7 @@ std::string rate_of(uint64_t entries, milliseconds elapsed) {
 
 void report_replacements(const Output& out, const ImportReport& report) {
   if (report.replaced > 0) {
-    std::string text = fmt::format("warning: {} with the same key",
+    std::string text = fmt::format("note: {} with the same key",
                                    human_count(report.replaced, "line replaced an earlier one",
                                                "lines replaced earlier ones"));
     if (report.replacing_line != 0) {
@@ -185,6 +185,24 @@ Outcome import_url(Session& session, const Arguments& arguments) {
   return outcome.ok() && arguments.has("--check") ? import_redis(session, arguments) : outcome;
 }
 
+CheckOptions check_options(Session& session, const Arguments& arguments,
+                           const ImportOptions& options, std::string name) {
+  // --check needs no database, but compares the documents with those of one that exists.
+  std::error_code ignored;
+  const bool exists =
+      session.is_remote() ||
+      (!session.path().empty() && std::filesystem::exists(session.path() + "/CURRENT", ignored));
+  const bool has_target =
+      session.is_open() || (options.check_only && exists && session.open(Access::kRead).ok());
+  return {.name = std::move(name),
+          .key_prefix = std::string(arguments.value("--prefix")),
+          .target = has_target ? &session.db() : nullptr,
+          .batch_entries = options.batch_entries,
+          .skips_bad = options.skip_bad,
+          .keeps_last = arguments.has("--keep-last"),
+          .replaces = arguments.has("--replace")};
+}
+
 Outcome import(Session& session, const Arguments& arguments) {
   if (client::is_url(arguments[0])) return import_url(session, arguments);
   ASHLAR_TRY_ASSIGN(const ImportOptions options, read_import_options(session, arguments));
@@ -194,8 +212,11 @@ Outcome import(Session& session, const Arguments& arguments) {
   const OnNote note = [&](const std::string& message) { session.out().note(message); };
   std::optional<ProgressBar> bar(std::in_place, stderr, options.check_only ? "check" : "import",
                                  "entries");
-  ASHLAR_TRY_ASSIGN(const auto source,
+  ASHLAR_TRY_ASSIGN(auto unchecked,
                     open_source(raw_input(*input), std::move(source_options), note));
+  ASHLAR_TRY_ASSIGN(const auto source,
+                    check_source(std::move(unchecked),
+                                 check_options(session, arguments, options, input->name())));
   Importer importer(open_database, *source, input->name(), options, note);
   const Status status = importer.run([&](const ImportReport& report) {
     bar->update(input->bytes_read(), input->size(), report.imported);
@@ -254,17 +275,20 @@ Result<uint64_t> export_lines(Session& session, std::string_view prefix, OutputF
 Result<uint64_t> export_table(Session& session, std::string_view prefix, CsvStyle style,
                               OutputFile& output, ProgressBar& bar) {
   const Output out(output);
-  FieldTable table(out, style);
-  RoundTripCheck round_trip(style);
+  FieldTable table(out, style, /*is_typed=*/true);
   uint64_t expiring = 0;
   const auto add_row = [&](auto key, auto value, auto expires_at_ms) {
     if (expires_at_ms) ++expiring;
-    round_trip.add(value);
     return table.add(key, value);
   };
   ASHLAR_TRY_ASSIGN(const uint64_t done, export_entries(session.backend(), prefix, add_row, bar));
   ASHLAR_TRY(table.finish());
-  for (const std::string& warning : round_trip.warnings()) session.out().note(warning);
+  if (table.whole_values() > 0) {
+    session.out().note(
+        fmt::format("note: an import makes a field of the column \"value\", which holds {}; JSON "
+                    "Lines keep every value",
+                    human_count(table.whole_values(), "whole value", "whole values")));
+  }
   if (expiring > 0) {
     session.out().note(fmt::format("note: a table omits the expiry of {}; JSON Lines keep it",
                                    human_count(expiring, "entry", "entries")));
@@ -305,7 +329,7 @@ Outcome export_to(Session& session, const Arguments& arguments) {
   const std::string path = arguments.size() > 0 ? arguments[0] : "-";
   // Asked before there is a file to remove.
   if (interrupted()) return interrupted_error();
-  ASHLAR_TRY_ASSIGN(const RowFormat format, destination_format(session.out(), arguments, path));
+  ASHLAR_TRY_ASSIGN(const RowFormat format, destination_format(arguments, path));
   if (format == RowFormat::kTable) {
     return Status::invalid_argument("export writes jsonl, csv or tsv; find shows a table");
   }
@@ -354,8 +378,9 @@ std::vector<Command> transfer_commands() {
            "becomes a document. The lines that export writes, {\"key\": \"…\", \"value\": …}, are\n"
            "stored as the entries that they describe; the manual page has their forms.\n"
            "Documents without a unique id get numbers as keys, which overwrite nothing.\n"
-           "A bad line, or one that a unique index refuses, ends the import with its number. JSON\n"
-           "before that line is stored; a table is checked before any row is stored.\n"
+           "A file is checked first: a bad line or an unclear cell stores nothing, and the "
+           "message\n"
+           "names the option that settles it. JSON from a pipe is stored up to the bad line.\n"
            "  import redis://127.0.0.1:6379\n"
            "copies a running Redis or Valkey (also rediss:// and unix:///PATH), with expiry "
            "times,\n"
@@ -380,7 +405,7 @@ std::vector<Command> transfer_commands() {
            "meanwhile, in the form that import reads. FILE appears when it is complete.\n"
            "Collections and the keys of ashlar-server's other databases follow the plain entries.\n"
            "The endings .csv and .tsv choose a table with a column for each field, which omits\n"
-           "expiry times and collections. The ending .gz compresses.",
+           "expiry times and collections. The ending .json chooses an array, and .gz compresses.",
        .maximum_words = 1,
        .options = {{"--prefix", "P", "only keys that begin with P"},
                    {"--format", "FORMAT", "jsonl, csv or tsv (by the ending of FILE, else jsonl)"},

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "tools/format/json_text.h"
+
 namespace ashlar::tools {
 
 bool needs_formula_guard(std::string_view text) {
@@ -13,14 +15,22 @@ bool needs_formula_guard(std::string_view text) {
   return std::ranges::any_of(kStarts, [&](auto start) { return text.starts_with(start); });
 }
 
-std::string csv_line(const std::vector<std::string>& cells, char delimiter) {
+bool needs_json_guard(std::string_view text) {
+  text.remove_prefix(std::min(text.size(), text.find_first_not_of('\'')));
+  return (text.starts_with('{') || text.starts_with('[')) && is_json(text);
+}
+
+std::string csv_line(const std::vector<std::string>& cells, char delimiter,
+                     const std::vector<bool>& is_quoted) {
   std::string special = {delimiter, '"', '\r', '\n'};
   if (delimiter != '\t') special += ";\t";
   std::string line;
   for (const std::string& cell : cells) {
     if (&cell != &cells.front()) line += delimiter;
     const bool is_padded = cell.starts_with(' ') || cell.ends_with(' ');
-    if (!is_padded && cell.find_first_of(special) == std::string::npos) {
+    const auto at = static_cast<std::size_t>(&cell - cells.data());
+    if (!is_padded && (at >= is_quoted.size() || !is_quoted[at]) &&
+        cell.find_first_of(special) == std::string::npos) {
       line += cell;
       continue;
     }

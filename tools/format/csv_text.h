@@ -11,7 +11,13 @@ namespace ashlar::tools {
 // Leading apostrophes are ignored, which makes the guard reversible.
 bool needs_formula_guard(std::string_view text);
 
-// One line, without its end. Cells are quoted if any reader might split or trim them.
-std::string csv_line(const std::vector<std::string>& cells, char delimiter = ',');
+// Whether the text would be read as an object or an array without an apostrophe before it. Leading
+// apostrophes are ignored here too.
+bool needs_json_guard(std::string_view text);
+
+// One line, without its end. Cells are quoted if any reader might split or trim them, and so are
+// those that `is_quoted` marks.
+std::string csv_line(const std::vector<std::string>& cells, char delimiter = ',',
+                     const std::vector<bool>& is_quoted = {});
 
 }  // namespace ashlar::tools

@@ -1,6 +1,6 @@
 // One entry as one line of JSON, the form of import, export and --json:
 //
-//   {"key": "user:1", "value": {"name": "Alice"}}                  the value is compact JSON
+//   {"key": "user:1", "value": {"name": "Alice"}}                  the value is a compact document
 //   {"key": "note", "value_text": "not JSON"}                      the value is other UTF-8 text
 //   {"key_base64": "AAE=", "value_base64": "/w=="}                 any bytes
 //   {"key": "s", "value": 1, "expires_at_ms": 1900000000000}       milliseconds since 1970

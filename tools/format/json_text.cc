@@ -168,7 +168,7 @@ std::string compact_json(std::string_view text) {
 }
 
 bool is_compact_json(std::string_view text) {
-  return is_json(text) && compact_json(text) == text;
+  return check_json_document(text).ok() && compact_json(text) == text;
 }
 
 bool JsonMembers::next() {

@@ -25,6 +25,7 @@ std::size_t json_extent(std::string_view text);
 
 // Valid JSON without the white space between its parts.
 std::string compact_json(std::string_view text);
+// False also for JSON that queries cannot read.
 bool is_compact_json(std::string_view text);
 
 // Steps through the members of a valid JSON object, which must outlive it.

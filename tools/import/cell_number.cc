@@ -1,7 +1,11 @@
 #include "tools/import/cell_number.h"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
+#include <utility>
+
+#include "tools/import/cell_text.h"
 
 namespace ashlar::tools {
 namespace {
@@ -9,22 +13,53 @@ namespace {
 constexpr std::size_t kGroupDigits = 3;
 constexpr std::size_t kMostExponentDigits = 3;
 
-std::size_t count_digits(std::string_view text) {
-  std::size_t count = 0;
-  while (count < text.size() && text[count] >= '0' && text[count] <= '9') ++count;
-  return count;
+constexpr auto kCurrencies = std::to_array<std::string_view>(
+    {"US$", "R$",  "$",   "€",   "£",   "¥",   "￥",  "円",  "₹",   "kr.",
+     "kr",  "zł",  "Kč",  "Fr.", "USD", "EUR", "GBP", "CHF", "JPY", "CAD",
+     "AUD", "SEK", "NOK", "DKK", "PLN", "CZK", "INR", "CNY", "BRL"});
+// A unit of one letter needs its space, because 12m and 1990s may be anything.
+constexpr auto kUnits = std::to_array<std::string_view>(
+    {"%",   "kg", "mg", " g", " t", "lbs", "lb", "oz",  "km", "cm", "mm",
+     " m",  "m²", "mi", "ft", "ml", " l",  " L", "min", "ms", " h", " s",
+     "kWh", "kW", " W", "°C", "°F", "pcs", "KB", "MB",  "GB", "TB"});
+
+bool take_unit(std::string_view* cell, CellNumber* number) {
+  for (const std::string_view currency : kCurrencies) {
+    if (!take_prefix(cell, currency) && !take_suffix(cell, currency)) continue;
+    number->unit = currency;
+    return number->is_currency = true;
+  }
+  const auto* const unit =
+      std::ranges::find_if(kUnits, [&](auto known) { return take_suffix(cell, known); });
+  if (unit != kUnits.end()) number->unit = trim_blanks(*unit);
+  return unit != kUnits.end();
 }
 
-std::string_view take_front(std::string_view* rest, std::size_t length) {
-  const std::string_view front = rest->substr(0, length);
-  rest->remove_prefix(length);
-  return front;
+bool take_sign(std::string_view* cell, CellNumber* number) {
+  if (cell->starts_with('(') && take_suffix(cell, ")")) {
+    number->is_negative = take_prefix(cell, "(");
+  } else {
+    number->has_plus = take_prefix(cell, "+");
+    number->is_negative =
+        !number->has_plus && (take_prefix(cell, "-") || take_prefix(cell, "\u2212") ||
+                              take_prefix(cell, "–") || take_suffix(cell, "-"));
+  }
+  return number->is_negative || number->has_plus;
 }
 
-bool take_prefix(std::string_view* rest, std::string_view prefix) {
-  if (!rest->starts_with(prefix)) return false;
-  rest->remove_prefix(prefix.size());
-  return true;
+// Leaves the digits. A sign and a unit may stand in either order.
+void take_affixes(std::string_view* cell, CellNumber* number) {
+  for (bool has_sign = false; !cell->empty(); *cell = trim_blanks(*cell)) {
+    if (is_digit_byte(cell->front()) && is_digit_byte(cell->back())) return;
+    // 5,- is a whole amount.
+    if (is_digit_byte(cell->front()) && (take_suffix(cell, ",-") || take_suffix(cell, ".-")))
+      continue;
+    if (!has_sign && take_sign(cell, number)) {
+      has_sign = true;
+    } else if (!number->unit.empty() || !take_unit(cell, number)) {
+      return;
+    }
+  }
 }
 
 std::string_view group_mark_at(std::string_view rest, char decimal_mark) {
@@ -64,6 +99,16 @@ std::string_view take_exponent(std::string_view* rest, bool accepts_bare) {
 
 }  // namespace
 
+double CellNumber::mantissa() const {
+  double value = 0;
+  for (const char byte : integer) {
+    if (byte >= '0' && byte <= '9') value = value * 10 + (byte - '0');
+  }
+  double scale = 1;
+  for (const char byte : fraction) value += (byte - '0') * (scale *= 0.1);
+  return is_negative ? -value : value;
+}
+
 void CellNumber::append_json(std::string* out) const {
   if (is_negative) *out += '-';
   const std::size_t first = std::min(integer.size(), integer.find_first_of("123456789"));
@@ -78,12 +123,20 @@ void CellNumber::append_json(std::string* out) const {
 std::optional<CellNumber> read_cell_number(std::string_view cell, char decimal_mark,
                                            bool accepts_codes) {
   CellNumber number;
-  number.is_negative = take_prefix(&cell, "-") || take_prefix(&cell, "\u2212");
-  number.has_plus = !number.is_negative && take_prefix(&cell, "+");
+  if (cell.empty()) return std::nullopt;
+  if (!is_digit_byte(cell.front()) || !is_digit_byte(cell.back())) {
+    const auto is_numeric = [](char byte) { return is_digit_byte(byte) || byte == '-'; };
+    if (std::ranges::none_of(cell, is_numeric)) return std::nullopt;
+    cell = trim_blanks(cell);
+    take_affixes(&cell, &number);
+    // The accounting format writes zero as "$ -".
+    if (cell.empty() && number.is_currency && std::exchange(number.is_negative, false)) cell = "0";
+  }
   number.digits = take_integer(&cell, decimal_mark, &number);
   if (number.digits > 1 && number.integer[0] == '0' && !accepts_codes) return std::nullopt;
+  if (cell.empty() && number.digits > 0) return number;
   if (take_prefix(&cell, {&decimal_mark, 1})) {
-    number.fraction = take_front(&cell, count_digits(cell));
+    number.fraction = take_digits(&cell);
     if (number.fraction.empty() && !accepts_codes) return std::nullopt;
   }
   if (number.digits == 0 && number.fraction.empty()) return std::nullopt;

@@ -1,4 +1,4 @@
-// Numbers as tables write them: 1234.5, 1,234.5, 1.234,5, 1 234,5, 1'234.5, 1.5E+03.
+// Numbers as tables write them: 1234.5, 1,234.5, 1.234,5, 1 234,5, 1'234.5, 1.5E+03, ($9.50), 3 kg.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +16,14 @@ struct CellNumber {
   std::string_view group_mark;  // empty if the digits are not grouped
   std::string_view fraction;
   std::string_view exponent;  // with its letter
+  std::string_view unit;      // static text; empty if there is none
+  bool is_currency = false;   // the unit
 
+  bool is_whole() const {
+    return fraction.empty() || fraction.find_first_not_of('0') == std::string_view::npos;
+  }
+  // With its sign, but without its exponent.
+  double mantissa() const;
   // With all digits as they were written.
   void append_json(std::string* out) const;
 };

@@ -16,12 +16,6 @@ bool consists_of(std::string_view text, std::string_view characters) {
   return text.find_first_not_of(characters) == std::string_view::npos;
 }
 
-// What programs and spreadsheets write where a number is missing.
-bool is_placeholder(std::string_view cell) {
-  return consists_of(cell, "-?.") || is_word(cell, "nan") || is_word(cell, "inf") ||
-         (cell.starts_with('#') && cell.ends_with('!'));
-}
-
 // `rest` is a cell without its digits.
 bool separates_digit_groups(std::string_view rest) {
   constexpr std::string_view kSeparators = " +-./:,()";
@@ -38,9 +32,12 @@ CellShape shape_with_digits(std::string_view cell, const std::string& rest) {
   if (rest.empty() && cell.size() == 4 && (cell.starts_with("19") || cell.starts_with("20")))
     return {kYear};
   if (rest.starts_with("+ ")) return {kDigitGroups};
-  if (rest.empty() || read_cell_number(cell, '.') || read_cell_number(cell, ',')) return {kNumber};
-  if (is_amount(cell)) return {kAmount};
-  if (separates_digit_groups(rest)) return {kDigitGroups};
+  if (rest.empty()) return {kNumber};
+  for (const char mark : {'.', ','}) {
+    if (const auto number = read_cell_number(cell, mark))
+      return {number->unit.empty() || number->is_currency ? kNumber : kAmount};
+  }
+  if (separates_digit_groups(rest) || read_cell_date(cell)) return {kDigitGroups};
   if (cell.size() >= kMinimumHexadecimalBytes && consists_of(rest, "abcdefABCDEF-:"))
     return {kHexadecimal};
   return {kCode, rest};
@@ -50,8 +47,8 @@ CellShape shape_with_digits(std::string_view cell, const std::string& rest) {
 
 CellShape shape_of_cell(std::string_view cell) {
   using enum CellShape::Kind;
-  if (cell.empty() || is_missing_marker(cell) || is_placeholder(cell)) return {kMissing};
-  if (is_word(cell, "true") || is_word(cell, "false")) return {kBoolean};
+  if (cell.empty() || is_missing_marker(cell) || is_word(cell, "inf")) return {kMissing};
+  if (read_cell_boolean(cell)) return {kBoolean};
   if (cell.find('.', std::min(cell.find('@', 1), cell.find("://"))) != std::string_view::npos)
     return {kAddress};
   std::string rest(cell);

@@ -40,7 +40,7 @@ bool names_identifier(std::string_view name) {
 }  // namespace
 
 void CodeSurvey::add(const CellNumber& number) {
-  const bool is_integer = number.fraction.empty() && number.exponent.empty();
+  const bool is_integer = number.fraction.empty() && number.exponent.empty() && number.unit.empty();
   minimum_digits_ = std::min(minimum_digits_, number.digits);
   maximum_digits_ = std::max(maximum_digits_, number.digits);
   if (number.has_plus || (is_integer && number.group_mark.empty())) {
@@ -57,10 +57,9 @@ void CodeSurvey::add(const CellNumber& number) {
 CodeSurvey::Verdict CodeSurvey::verdict(std::string_view column_name) const {
   if (names_code(column_name, telephone_digits_)) return Verdict::kCodes;
   if (has_fraction_) return Verdict::kQuantities;
-  if (maximum_digits_ > kExactDigits) {
-    if (names_identifier(column_name)) return Verdict::kCodes;
-    if (has_inexact_ || minimum_digits_ == maximum_digits_) return Verdict::kLongIntegers;
-  }
+  if (maximum_digits_ > kExactDigits &&
+      (names_identifier(column_name) || has_inexact_ || common_digits() != 0))
+    return Verdict::kCodes;
   if (plus_digits_ == 0 || has_negative_) return Verdict::kQuantities;
   if (minimum_digits_ >= kFewestTelephoneDigits) return Verdict::kCodes;
   // +1 and +49 alone may be calling codes.

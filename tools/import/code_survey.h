@@ -15,13 +15,15 @@ class CodeSurvey {
   enum class Verdict : unsigned char {
     kQuantities,
     kCodes,
-    // These may be either, and are stored as text with a warning.
-    kPlusSigns,
-    kLongIntegers,
+    kPlusSigns,  // may be either
   };
 
   void add(const CellNumber& number);
   Verdict verdict(std::string_view column_name) const;
+  // Before the decimal mark; 0 if the numbers differ in that.
+  std::size_t common_digits() const {
+    return minimum_digits_ == maximum_digits_ ? minimum_digits_ : 0;
+  }
 
  private:
   std::size_t minimum_digits_ = SIZE_MAX;

@@ -3,11 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
+#include <bit>
+#include <cmath>
+#include <utility>
 
 #include "base/ascii.h"
 #include "document/json_reader.h"
 #include "tools/import/cell_number.h"
+#include "tools/import/cell_text.h"
 #include "tools/import/document_keys.h"
 
 namespace ashlar::tools {
@@ -17,200 +20,314 @@ namespace {
 constexpr uint64_t kCellsToSettleText = 100;
 // So many distinct words among numbers may all stand for missing values, however often they occur.
 constexpr std::size_t kMaximumPlaceholders = 3;
+// A year of two digits in this range may be a birth as well as a deadline.
+constexpr int kFirstUnclearYear = 36;
+constexpr int kLastUnclearYear = 59;
 
-bool is_all_digits(std::string_view text) {
-  return std::ranges::all_of(text, [](char byte) { return byte >= '0' && byte <= '9'; });
-}
+constexpr std::string_view kMisfitAdvice =
+    "like the others; correct it, store it as null with --null TEXT";
 
 void remember(std::string_view cell, uint64_t line, CellExample* example) {
   if (example->line == 0) *example = {line, quoted_excerpt(cell)};
 }
 
+ColumnType unclear_type(const CellExample& cell, std::string problem) {
+  return {.unclear_cell = cell, .problem = std::move(problem)};
+}
+
+const CellExample& later_cell(const CellExample& one, const CellExample& other) {
+  return one.line > other.line ? one : other;
+}
+
+// Whether a column of this name identifies or describes things, so that it may mix 12 and 12b.
+bool names_label(std::string_view name) {
+  constexpr std::string_view kWords =
+      " address code house id ids invoice ip key label list model name no nr number part ref "
+      "reference room seat serial size sku tag tags ticket title version ";
+  return has_listed_word(name, kWords, /*only_last=*/true) || name.ends_with("nummer");
+}
+
 }  // namespace
 
-bool is_amount(std::string_view cell) {
-  constexpr std::string_view kDigits = "0123456789";
-  constexpr std::size_t kLongestUnitBytes = 4;
-  const std::size_t begin = cell.find_first_of(kDigits);
-  if (begin == std::string_view::npos) return false;
-  const std::size_t end = cell.find_last_of(kDigits) + 1;
-  const std::string_view number = cell.substr(begin, end - begin);
-  if (!read_cell_number(number, '.') && !read_cell_number(number, ',')) return false;
-  const std::string_view before = cell.substr(0, begin);
-  const std::string_view after = cell.substr(end);
-  const bool has_unit = after.starts_with(' ') && after.size() <= kLongestUnitBytes;
-  return ends_with_any(before, {"$", "€", "£", "¥", "$ ", "€ ", "$-", "€-"}) ||
-         ((before.empty() || before == "-" || before == "(") &&
-          (has_unit || (after.size() <= kLongestUnitBytes + 1 &&
-                        ends_with_any(after, {"%", "€", "$", ")", "-"}))));
-}
-
 bool is_missing_marker(std::string_view cell) {
-  constexpr auto kMarkers =
-      std::to_array<std::string_view>({"na", "n/a", "#n/a", "<na>", "null", "\\n"});
-  return cell == "None" ||
-         std::ranges::any_of(kMarkers, [&](auto marker) { return is_word(cell, marker); });
+  if (cell.empty() || cell.size() > 12 || is_digit_byte(cell[0])) return false;
+  if (cell[0] == '#')
+    return cell.ends_with('!') || cell.ends_with('?') || is_word(cell, "#n/a") || cell == "#NV";
+  if (to_lower(cell[0]) == 'n')
+    return cell == "None" || is_listed(to_lower(cell), " na n/a n.a. nan nat null ");
+  return cell.find_first_not_of("-?.") == std::string_view::npos || cell == "–" || cell == "—" ||
+         cell == "k.A." || cell.starts_with("Err:5") || is_word(cell, "\\n") ||
+         is_word(cell, "<na>");
 }
 
-void ColumnSurvey::Reading::add(const std::optional<CellNumber>& number, std::string_view cell,
-                                uint64_t line) {
-  if (!number) return remember(cell, line, &misfit);
-  has_fraction = has_fraction || !number->fraction.empty();
-  is_grouped = is_grouped || !number->group_mark.empty();
-  resembles_code = resembles_code || number->group_mark == "." || number->group_mark == " ";
+std::optional<bool> read_cell_boolean(std::string_view cell) {
+  if (is_word(cell, "true") || cell == "WAHR" || cell == "VRAI" || cell == "VERDADERO") return true;
+  if (is_word(cell, "false") || cell == "FALSCH" || cell == "FAUX" || cell == "FALSO") return false;
+  return std::nullopt;
 }
 
-void ColumnSurvey::add(std::string_view cell, uint64_t line) {
-  if (is_plainly_text_) return;
-  if (is_missing_marker(cell)) return remember(cell, line, &marker_);
-  ++cells_;
-  const auto with_point = read_cell_number(cell, '.', is_numeric_);
-  const auto with_comma =
-      is_all_digits(cell) ? with_point : read_cell_number(cell, ',', is_numeric_);
-  point_.add(with_point, cell, line);
-  comma_.add(with_comma, cell, line);
-  const auto& number = with_point ? with_point : with_comma;
-  if (!number) return add_other(cell, line);
-  ++numbers_;
-  codes_.add(*number);
-  if (with_point && with_comma && cell.find_first_of(".,") != std::string_view::npos) {
-    remember(cell, line, &ambiguous_);
+uint64_t ColumnSurvey::Reading::add(const CellNumber& number, double value) {
+  has_fraction = has_fraction || !number.fraction.empty();
+  if (!number.group_mark.empty()) {
+    is_grouped = true;
+    resembles_code = resembles_code || number.group_mark == "." || number.group_mark == " ";
   }
+  if (value == 0) return 0;
+  // The terms may have been rounded to cents.
+  const bool is_sum = std::fabs(value - sum) < (has_fraction ? 0.015 : 0.5);
+  const uint64_t summed = !is_sum ? 0 : value > largest ? terms : std::min<uint64_t>(terms, 2);
+  sum += value;
+  if (value > largest) largest = value;
+  ++terms;
+  return summed;
+}
+
+uint64_t ColumnSurvey::add(std::string_view cell, bool is_quoted, uint64_t line) {
+  has_cells_ = true;
+  if (is_plainly_text_ && has_bare_cell_) return 0;
+  const bool is_marker = is_missing_marker(cell);
+  if (!is_quoted) {
+    has_bare_cell_ = has_bare_cell_ || !is_marker;
+  } else if (!has_needless_quotes_) {
+    has_needless_quotes_ = cell.find_first_of(",;|\t\"\r\n ") == std::string_view::npos;
+  }
+  if (is_marker) remember(cell, line, &marker_);
+  if (is_marker || is_plainly_text_) return 0;
+  ++cells_;
+  if (is_iso_date(cell)) {
+    ++dates_;
+    remember(cell, line, &not_number_);
+    return 0;
+  }
+  const bool accepts_codes = stated_ == Stated::kNumeric;
+  const auto with_point = read_cell_number(cell, '.', accepts_codes);
+  if (with_point &&
+      (!comma_.fits() || (with_point->fraction.empty() && with_point->group_mark.empty())))
+    return add_number(with_point, with_point, cell, line);
+  const auto with_comma = read_cell_number(cell, ',', accepts_codes);
+  if (with_point || with_comma) return add_number(with_point, with_comma, cell, line);
+  remember(cell, line, &not_number_);
+  if (!add_date(cell, line)) add_other(cell, line);
+  return 0;
+}
+
+uint64_t ColumnSurvey::add_number(const std::optional<CellNumber>& with_point,
+                                  const std::optional<CellNumber>& with_comma,
+                                  std::string_view cell, uint64_t line) {
+  const bool is_same = &with_point == &with_comma;
+  const CellNumber& number = with_point ? *with_point : with_comma.value();
+  if (++numbers_ == 1) {
+    remember(cell, line, &first_number_);
+    remember(cell, line, &not_date_);
+    unit_ = number.unit;
+  }
+  // Accountants write the currency only in some rows.
+  if (number.is_currency && !has_currency_ && unit_.empty()) unit_ = number.unit;
+  has_currency_ = has_currency_ || number.is_currency;
+  if (number.unit.empty() ? !unit_.empty() && !has_currency_ : number.unit != unit_)
+    remember(cell, line, &other_unit_);
+  codes_.add(number);
+  has_fractions_ = has_fractions_ || !number.is_whole();
+  if (!with_point) remember(cell, line, &point_.misfit);
+  if (!with_comma) remember(cell, line, &comma_.misfit);
+  if (!is_same && with_point && with_comma && cell.find_first_of(".,") != std::string_view::npos)
+    remember(cell, line, &ambiguous_number_);
+  const double value = number.mantissa();
+  const uint64_t terms = with_point ? point_.add(number, value) : 0;
+  if (!with_comma || !comma_.fits()) return terms;
+  return std::max(terms, comma_.add(*with_comma, is_same ? value : with_comma->mantissa()));
+}
+
+bool ColumnSurvey::add_date(std::string_view cell, uint64_t line) {
+  using enum DateOrder;
+  const auto date = is_digit_byte(cell.back()) || std::ranges::any_of(cell, is_digit_byte)
+                        ? read_cell_date(cell)
+                        : std::nullopt;
+  if (!date) return false;
+  const std::array days = {date->day(kDayFirst), date->day(kMonthFirst), date->day(kYearFirst)};
+  if (!days[0] && !days[1] && !days[2]) return false;
+  ++dates_;
+  remember(cell, line, &local_date_);
+  for (std::size_t order = 0; order < days.size(); ++order) {
+    if (!days[order]) remember(cell, line, &date_misfits_[order]);
+  }
+  if (days[0] != days[1]) remember(cell, line, &ambiguous_date_);
+  if (!date->has_short_year) return true;
+  const int year = std::max(date->parts[0], date->parts[2]);
+  if (year >= kFirstUnclearYear && year <= kLastUnclearYear)
+    remember(cell, line, &unclear_century_);
+  if (!date->order) {
+    first_parts_ |= uint64_t{1} << (date->parts[0] % 64);
+    last_parts_ |= uint64_t{1} << (date->parts[2] % 64);
+  }
+  return true;
 }
 
 void ColumnSurvey::add_other(std::string_view cell, uint64_t line) {
-  if (is_word(cell, "true") || is_word(cell, "false")) {
+  remember(cell, line, &not_date_);
+  if (word_hashes_.empty()) {
+    starts_with_remark_ =
+        to_upper(cell[0]) != cell[0] && cell.contains(' ') && is_digit_byte(cell.back());
+  }
+  if (read_cell_boolean(cell)) {
     ++booleans_;
   } else if ((cell[0] == '{' || cell[0] == '[') && check_json_document(cell).ok()) {
     ++containers_;
-  } else if (is_amount(cell) || cell.find_first_not_of("０１２３４５６７８９．，") == cell.npos) {
-    ++amounts_;
-    remember(cell, line, &amount_);
+  } else if (is_digit_byte(cell[0]) && is_digits(cell)) {
+    has_leading_zeros_ = true;
+  } else if (cell.starts_with("\xef\xbc") &&
+             cell.find_first_not_of("０１２３４５６７８９．，") == std::string_view::npos) {
+    ++wide_numbers_;
+  } else if (numbers_ > 0 && std::ranges::any_of(cell, is_digit_byte) &&
+             to_lower(cell) != to_upper(cell) &&
+             std::ranges::count_if(cell, [](char byte) { return to_upper(byte) != byte; }) < 2) {
+    ++code_words_;
   }
-  // Leading zeros are meant as text.
-  if (!is_all_digits(cell)) remember(cell, line, &other_);
   const std::size_t hash = std::hash<std::string_view>()(cell);
   if (word_hashes_.size() <= kMaximumPlaceholders && std::ranges::count(word_hashes_, hash) == 0) {
     word_hashes_.push_back(hash);
   }
-  is_plainly_text_ = word_hashes_.size() > kMaximumPlaceholders && cells_ >= kCellsToSettleText &&
-                     std::max({numbers_, booleans_, containers_}) < cells_ / 2;
+  is_plainly_text_ =
+      word_hashes_.size() > kMaximumPlaceholders && cells_ >= kCellsToSettleText &&
+      std::max({numbers_ + wide_numbers_, dates_, booleans_, containers_}) < cells_ / 2;
 }
 
-void ColumnSurvey::add_to(DecimalHints* hints) const {
+bool ColumnSurvey::fits(DateOrder order) const {
+  return date_misfits_[std::to_underlying(order)].line == 0;
+}
+
+void ColumnSurvey::add_to(TableHints* hints) const {
+  if (has_only_dates() && fits(DateOrder::kDayFirst) != fits(DateOrder::kMonthFirst))
+    (fits(DateOrder::kDayFirst) ? hints->has_day_first : hints->has_month_first) = true;
+  if (!has_only_numbers()) return;
+  hints->has_bare_numbers = hints->has_bare_numbers || has_bare_cell_;
   if (point_.fits() == comma_.fits()) return;
   if (point_.fits() && point_.has_fraction) hints->has_points = true;
   if (comma_.fits() && comma_.has_fraction) hints->has_commas = true;
 }
 
-ColumnType ColumnSurvey::type(std::string_view name, const DecimalHints& hints,
-                              bool allows_json) const {
-  if (is_numeric_) return number_type(hints);
-  if (cells_ == 0) return ColumnType::kText;
-  if (booleans_ == cells_) return ColumnType::kBoolean;
-  if (containers_ == cells_ && allows_json) return ColumnType::kJson;
-  if (!has_only_numbers() || codes_.verdict(name) != CodeSurvey::Verdict::kQuantities) {
-    return ColumnType::kText;
+ColumnType ColumnSurvey::type(std::string_view name, bool is_key, const TableHints& hints) const {
+  using enum ColumnType::Kind;
+  if (stated_ == Stated::kNumeric) {
+    if (not_number_.line == 0) return number_type(hints);
+    return unclear_type(not_number_, fmt::format("is not a number {}", kMisfitAdvice));
   }
-  return number_type(hints);
+  if (cells_ == 0 || is_plainly_text_) return {};
+  const bool is_label = names_label(name);
+  if (has_only_dates()) return is_label ? ColumnType() : date_type(hints);
+  // Quotes mean text only in a table that leaves other numbers bare. Writers quote amounts too.
+  if (is_quoted() && hints.has_bare_numbers && !has_currency_ && local_date_.line == 0)
+    return {.details = has_only_numbers() ? ", because it is in quotes; see --numeric" : ""};
+  if (booleans_ == cells_) return {.kind = kBoolean};
+  if (containers_ == cells_ && hints.allows_json) return {.kind = kJson};
+  if (codes_.verdict(name) == CodeSurvey::Verdict::kCodes) return {};
+  if (has_only_numbers()) return quantity_type(name, is_label, hints);
+  return is_key ? ColumnType() : mixed_type(is_label);
 }
 
-ColumnType ColumnSurvey::number_type(const DecimalHints& hints) const {
-  const bool fits_point = point_.fits() && hints.given != ',';
-  const bool fits_comma = comma_.fits() && hints.given != '.';
-  if (!fits_point && !fits_comma) return ColumnType::kText;
-  if (fits_point && fits_comma && ambiguous_.line != 0) return settle_ambiguity(hints);
-  const Reading& reading = fits_point ? point_ : comma_;
-  if (reading.resembles_code && !reading.has_fraction && hints.given == 0 && !hints.has_commas &&
-      !is_numeric_) {
-    return ColumnType::kText;
+// A column is text if its cells are, and unclear if a few cells spoil its numbers or dates.
+ColumnType ColumnSurvey::mixed_type(bool is_label) const {
+  if (has_leading_zeros_ || (is_label && !starts_with_remark_)) return {};
+  const uint64_t numbers = numbers_ + wide_numbers_;
+  if (local_date_.line != 0 && dates_ * 2 >= cells_)
+    return unclear_type(not_date_, fmt::format("is not a date {}", kMisfitAdvice));
+  const bool has_few_words = word_hashes_.size() <= kMaximumPlaceholders;
+  const bool has_codes =
+      !has_few_words && !has_fractions_ && unit_.empty() && code_words_ * 2 > cells_ - numbers;
+  if (has_codes || (numbers * 2 < cells_ && !(has_few_words && numbers > kMaximumPlaceholders)))
+    return {};
+  return unclear_type(not_number_, fmt::format("is not a number {}", kMisfitAdvice));
+}
+
+ColumnType ColumnSurvey::date_type(const TableHints& hints) const {
+  using enum DateOrder;
+  if (local_date_.line == 0) return {.kind = ColumnType::Kind::kDate};
+  if (unclear_century_.line != 0)
+    return unclear_type(unclear_century_, "has no century; save the years with four digits");
+  DateOrder order = fits(kDayFirst) ? kDayFirst : fits(kMonthFirst) ? kMonthFirst : kYearFirst;
+  if (hints.given_order) {
+    order = *hints.given_order;
+    if (!fits(order)) {
+      return unclear_type(date_misfits_[std::to_underlying(order)],
+                          "is not a date in the order of --dates; correct it");
+    }
+  } else if (!fits(order)) {
+    return unclear_type(later_cell(date_misfits_[0], date_misfits_[1]),
+                        "has its day and month in another order than an earlier date; correct it");
+  } else if (order != kYearFirst) {
+    const bool fits_both = fits(kDayFirst) && fits(kMonthFirst) && ambiguous_date_.line != 0;
+    // Days vary more than years do.
+    const bool may_start_with_year = fits(kYearFirst) && first_parts_ != 0 &&
+                                     std::popcount(first_parts_) <= std::popcount(last_parts_);
+    if (may_start_with_year || (fits_both && hints.has_day_first == hints.has_month_first)) {
+      return unclear_type(fits_both ? ambiguous_date_ : local_date_,
+                          "is ambiguous: nothing shows the order of day, month and year; give "
+                          "--dates dmy, --dates mdy or --dates ymd");
+    }
+    if (fits_both && hints.has_month_first) order = kMonthFirst;
   }
-  const bool has_marks = reading.has_fraction || reading.is_grouped;
-  return fits_point || !has_marks ? ColumnType::kPointNumber : ColumnType::kCommaNumber;
+  return {.kind = ColumnType::Kind::kDate,
+          .date_order = order,
+          .details = fmt::format(" like {}", local_date_.text)};
 }
 
-// Between commas, 1,5 may also be a list, so it proves nothing about other columns. Semicolons are
-// what spreadsheets write where the comma is decimal, so 1.234 may be a thousand there.
-ColumnType ColumnSurvey::settle_ambiguity(const DecimalHints& hints) const {
-  if (hints.has_commas) {
-    const bool is_proven = !hints.has_points && hints.delimiter != ',';
-    return is_proven ? ColumnType::kCommaNumber : ColumnType::kAmbiguous;
+// For a column of numbers that may be something else.
+ColumnType ColumnSurvey::quantity_type(std::string_view name, bool is_label,
+                                       const TableHints& hints) const {
+  ColumnType type = number_type(hints);
+  const Reading& reading = type.decimal_mark == '.' ? point_ : comma_;
+  const bool has_groups = reading.resembles_code && !reading.has_fraction && unit_.empty() &&
+                          hints.given_mark == 0 && !hints.has_commas;
+  const bool has_lists = !point_.fits() && hints.delimiter == ',' && hints.given_mark != ',';
+  const bool has_signs = unit_.empty() && codes_.verdict(name) == CodeSurvey::Verdict::kPlusSigns;
+  const bool has_misfit = other_unit_.line != 0 || (!point_.fits() && !comma_.fits());
+  if (is_label && (has_groups || has_lists || has_signs || has_misfit)) return {};
+  if (!type.problem.empty()) return type;
+  const std::string advice = fmt::format("store numbers with --numeric {}", quoted_excerpt(name));
+  if (has_signs || (has_groups && codes_.common_digits() >= 9))
+    return unclear_type(first_number_, "may be a code or a number; " + advice);
+  if (codes_.common_digits() == 5 && unit_.empty() && !reading.is_grouped &&
+      has_listed_word(name, " date datum ", /*only_last=*/true)) {
+    return unclear_type(first_number_,
+                        "may be a spreadsheet's count of days; save it as a date, " + advice);
   }
-  const bool is_usual = !point_.is_grouped && hints.delimiter != ';';
-  return hints.has_points || is_usual ? ColumnType::kPointNumber : ColumnType::kAmbiguous;
+  return type;
 }
 
-bool ColumnSurvey::is_grouped(ColumnType type) const {
-  return (type == ColumnType::kPointNumber && point_.is_grouped) ||
-         (type == ColumnType::kCommaNumber && comma_.is_grouped);
-}
-
-CellExample ColumnSurvey::spoiling_cell(char decimal_mark) const {
-  if (!has_only_numbers()) return other_;
-  if (decimal_mark != 0) return decimal_mark == '.' ? point_.misfit : comma_.misfit;
-  if (point_.fits() || comma_.fits()) return {};
-  return point_.misfit.line > comma_.misfit.line ? point_.misfit : comma_.misfit;
-}
-
-bool ColumnSurvey::resembles_numbers() const {
-  if (is_plainly_text_ || numbers_ == 0) return false;
-  return numbers_ * 2 >= cells_ || word_hashes_.size() <= kMaximumPlaceholders;
-}
-
-std::string ColumnSurvey::doubt(std::string_view name, ColumnType type,
-                                const DecimalHints& hints) const {
-  if (type != ColumnType::kText) return doubt_about_marks(type, hints);
-  const std::string cause = doubt_about_text(name, hints);
-  return cause.empty() ? "" : "is stored as text, because " + cause;
-}
-
-std::string ColumnSurvey::doubt_about_text(std::string_view name, const DecimalHints& hints) const {
-  if (amount_.line != 0 && (amounts_ + numbers_) * 2 > cells_) {
-    return fmt::format(
-        "{} in line {} has a unit, a currency, an accounting sign or full-width digits; save it as "
-        "plain numbers to compare them",
-        amount_.text, amount_.line);
+ColumnType ColumnSurvey::number_type(const TableHints& hints) const {
+  if (other_unit_.line != 0) {
+    return unclear_type(other_unit_, fmt::format("has another unit or currency than {}; correct it",
+                                                 first_number_.text));
   }
-  using Verdict = CodeSurvey::Verdict;
-  const Verdict verdict = codes_.verdict(name);
-  if (!resembles_numbers() || verdict == Verdict::kCodes) return {};
-  if (const CellExample cell = spoiling_cell(hints.given); cell.line != 0) {
-    return fmt::format(
-        "{} in line {} is not a number like the others; correct it, or store it as null with "
-        "--null TEXT",
-        cell.text, cell.line);
+  const bool fits_point = point_.fits() && hints.given_mark != ',';
+  const bool fits_comma = comma_.fits() && hints.given_mark != '.';
+  if (!fits_point && !fits_comma) {
+    return unclear_type(hints.given_mark == 0     ? later_cell(point_.misfit, comma_.misfit)
+                        : hints.given_mark == '.' ? point_.misfit
+                                                  : comma_.misfit,
+                        "has another decimal mark than the others; correct it");
   }
-  if (!has_only_numbers()) return {};
-  const std::string_view cells = verdict == Verdict::kLongIntegers ? "integers of over 15 digits"
-                                 : verdict == Verdict::kPlusSigns  ? "integers with a plus sign"
-                                                                   : "groups of digits";
-  return fmt::format("its {} may be codes; --numeric {} stores numbers", cells,
-                     quoted_excerpt(name));
+  char mark = fits_point ? '.' : ',';
+  if (fits_point && fits_comma && ambiguous_number_.line != 0) mark = settle_mark(hints);
+  if (mark == 0) {
+    return unclear_type(ambiguous_number_,
+                        "is ambiguous: its mark may be decimal or separate thousands; give "
+                        "--decimal point or --decimal comma");
+  }
+  std::string details = unit_.empty() ? "" : fmt::format(" in {}", unit_);
+  if (mark == ',' && (comma_.has_fraction || comma_.is_grouped)) details += " with a decimal comma";
+  if (mark == '.' && point_.is_grouped) details += " like 1,234.5";
+  return {.kind = ColumnType::Kind::kNumber, .decimal_mark = mark, .details = std::move(details)};
 }
 
-std::string ColumnSurvey::doubt_about_marks(ColumnType type, const DecimalHints& hints) const {
-  if (hints.given != 0) return {};
-  // Only semicolons show a locale with decimal commas.
-  if (type == ColumnType::kCommaNumber && !point_.fits() &&
-      (hints.delimiter != ';' || hints.has_points)) {
-    return fmt::format(
-        "is read with a decimal comma, but {} in line {} may be a list; keep it as text with "
-        "--text COLUMN, or confirm with --decimal comma",
-        point_.misfit.text, point_.misfit.line);
-  }
-  if (type != ColumnType::kPointNumber || ambiguous_.line == 0) return {};
-  if (point_.is_grouped && !point_.has_fraction) {
-    return fmt::format(
-        "is read with commas between thousands, but {} in line {} may be a list; keep it as text "
-        "with --text COLUMN, or confirm with --decimal point",
-        ambiguous_.text, ambiguous_.line);
-  }
-  // Spreadsheets separate with tabs in every locale, so the delimiter says nothing about the mark.
-  if (hints.delimiter != '\t' || hints.has_points) return {};
-  return fmt::format(
-      "is read with a decimal point; if the point of {} in line {} separates thousands, give "
-      "--decimal comma",
-      ambiguous_.text, ambiguous_.line);
+// Between commas, 1,5 may also be a list, so it proves nothing about other columns. Spreadsheets
+// write semicolons where the comma is decimal, and tabs anywhere, so 1.234 may be a thousand there.
+char ColumnSurvey::settle_mark(const TableHints& hints) const {
+  if (hints.has_commas) return !hints.has_points && hints.delimiter != ',' ? ',' : '\0';
+  const bool is_usual = point_.is_grouped
+                            ? is_listed(unit_, " $ £ ¥ ") && hints.delimiter != ';'
+                            : hints.delimiter != ';' && hints.delimiter != '\t' && !has_currency_;
+  return hints.has_points || is_usual ? '.' : '\0';
 }
 
 }  // namespace ashlar::tools

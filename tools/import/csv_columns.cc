@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <map>
 #include <set>
@@ -16,6 +17,7 @@
 #include "tools/format/json_text.h"
 #include "tools/format/units.h"
 #include "tools/import/cell_number.h"
+#include "tools/import/cell_text.h"
 #include "tools/import/document_keys.h"
 
 namespace ashlar::tools {
@@ -23,12 +25,22 @@ namespace {
 
 constexpr std::size_t kMostReportedColumns = 40;
 
-std::string_view type_name(ColumnType type, bool is_grouped) {
-  if (type == ColumnType::kBoolean) return "boolean";
-  if (type == ColumnType::kJson) return "JSON";
-  if (type == ColumnType::kPointNumber) return is_grouped ? "number like 1,234.5" : "number";
-  if (type == ColumnType::kCommaNumber) return "number with a decimal comma";
-  return "text";
+using ColumnKind = ColumnType::Kind;
+
+std::string_view type_name(ColumnKind kind) {
+  constexpr std::array kNames = {"text", "boolean", "JSON", "number", "date"};
+  return kNames[std::to_underlying(kind)];
+}
+
+// Empty if the cell is no date.
+std::string iso_date_text(std::string_view cell, DateOrder order) {
+  if (is_iso_date(cell)) return std::string(cell);
+  const auto date = read_cell_date(cell);
+  const auto day = date ? date->day(order) : std::nullopt;
+  if (!date || !day) return {};
+  return fmt::format("{}-{:02}-{:02}{}", static_cast<int>(day->year()),
+                     static_cast<unsigned>(day->month()), static_cast<unsigned>(day->day()),
+                     date->time);
 }
 
 bool needs_brackets(std::string_view name) {
@@ -41,9 +53,11 @@ bool needs_brackets(std::string_view name) {
 
 CsvColumns::CsvColumns(const CsvLayout& layout, const SourceOptions& options, const OnNote& on_note)
     : layout_(layout), options_(options), on_note_(on_note), columns_(layout.header.size()) {
-  for (const std::string& name : options.numeric_columns) {
-    if (const auto found = find_name(layout.header, name)) {
-      columns_[*found].survey = ColumnSurvey(/*is_numeric=*/true);
+  for (const auto stated : {ColumnSurvey::Stated::kNumeric, ColumnSurvey::Stated::kText}) {
+    const bool is_text = stated == ColumnSurvey::Stated::kText;
+    for (const std::string& name : is_text ? options.text_columns : options.numeric_columns) {
+      if (const auto found = find_name(layout.header, name))
+        columns_[*found].survey = ColumnSurvey(stated);
     }
   }
 }
@@ -53,7 +67,7 @@ bool CsvColumns::is_null(const CsvRow& row, std::size_t at) const {
   if (at >= row.cells.size() || is_null(row.cells[at])) return true;
   const Column& column = columns_[at];
   const bool may_be_marker =
-      column.type != ColumnType::kText || (column.is_quoted() && !row.is_quoted[at]);
+      column.type.kind != ColumnKind::kText || (column.survey.is_quoted() && !row.is_quoted[at]);
   return may_be_marker && is_missing_marker(row.cells[at]);
 }
 
@@ -64,8 +78,8 @@ bool CsvColumns::is_null(std::string_view cell) const {
 std::string_view CsvColumns::text_of(std::string_view cell) const {
   constexpr std::string_view kObjectId = "ObjectId(";
   constexpr std::size_t kObjectIdDigits = 24;
-  if (cell.size() == kObjectId.size() + kObjectIdDigits + 1 && cell.starts_with(kObjectId) &&
-      cell.ends_with(')')) {
+  if (!layout_.is_typed && cell.size() == kObjectId.size() + kObjectIdDigits + 1 &&
+      cell.starts_with(kObjectId) && cell.ends_with(')')) {
     return cell.substr(kObjectId.size(), kObjectIdDigits);
   }
   // ="007" is how reports make a spreadsheet keep leading zeros.
@@ -77,19 +91,19 @@ std::string_view CsvColumns::text_of(std::string_view cell) const {
   return is_guarded ? cell.substr(1) : cell;
 }
 
-void CsvColumns::survey(const CsvRow& row) {
-  for (std::size_t at = 0; at < std::min(row.cells.size(), columns_.size()); ++at) {
+RowSums CsvColumns::survey(const CsvRow& row) {
+  RowSums sums;
+  const std::size_t width = std::min(row.cells.size(), columns_.size());
+  for (std::size_t at = 0; at < width; ++at) {
     const std::string_view cell = row.cells[at];
     if (is_null(cell)) continue;
-    Column& column = columns_[at];
-    column.survey.add(cell, row.line);
-    if (!row.is_quoted[at]) {
-      column.has_bare_cell = column.has_bare_cell || !is_missing_marker(cell);
-    } else if (!column.has_needless_quotes) {
-      column.has_needless_quotes = cell.find_first_of(",;|\t\"\r\n ") == std::string_view::npos;
+    if (const uint64_t terms = columns_[at].survey.add(cell, row.is_quoted[at], row.line)) {
+      ++sums.columns;
+      sums.terms = std::max(sums.terms, terms);
     }
     if (cell[0] == '\'' && text_of(cell).size() < cell.size()) ++guarded_cells_;
   }
+  return sums;
 }
 
 void CsvColumns::choose_names() {
@@ -120,83 +134,63 @@ void CsvColumns::restore_key_field() {
   field->member = columns_[0].member;
 }
 
-Result<std::vector<bool>> CsvColumns::find_text_columns() const {
-  std::vector<bool> is_text(columns_.size());
-  for (const bool names_text : {false, true}) {
-    for (const std::string& name : names_text ? options_.text_columns : options_.numeric_columns) {
-      const auto found = find_name(layout_.header, name);
-      if (!found) {
-        return Status::invalid_argument(fmt::format("{}: there is no column {}",
-                                                    names_text ? "--text" : "--numeric",
-                                                    quoted_excerpt(name)));
-      }
-      is_text[*found] = names_text;
+Status CsvColumns::choose_types(const TextInput& input,
+                                const std::vector<std::size_t>& key_columns) {
+  choose_names();
+  if (layout_.is_export && key_columns == std::vector<std::size_t>{0}) restore_key_field();
+  for (const auto* names : {&options_.numeric_columns, &options_.text_columns}) {
+    for (const std::string& name : *names) {
+      if (find_name(layout_.header, name)) continue;
+      return Status::invalid_argument(fmt::format(
+          "{}: there is no column {}", names == &options_.text_columns ? "--text" : "--numeric",
+          quoted_excerpt(name)));
     }
   }
-  // Quotes mean text only in a table that leaves other numbers bare.
-  const bool has_bare_numbers = std::ranges::any_of(columns_, [](const Column& column) {
-    return column.has_bare_cell && column.survey.has_only_numbers();
-  });
-  for (std::size_t at = 0; at < columns_.size() && has_bare_numbers; ++at) {
-    const Column& column = columns_[at];
-    if (is_text[at] || !column.is_quoted() || column.survey.is_numeric()) continue;
-    is_text[at] = true;
-    if (!column.survey.has_only_numbers()) continue;
-    on_note_(
-        fmt::format("note: the column {0} is stored as text, because it is in quotes and other "
-                    "numbers are not; --numeric {0} stores numbers",
-                    quoted_excerpt(column.name)));
-  }
-  return is_text;
-}
-
-Status CsvColumns::choose_types(const TextInput& input, bool has_exported_keys) {
-  choose_names();
-  if (has_exported_keys) restore_key_field();
-  ASHLAR_TRY_ASSIGN(const std::vector<bool> is_text, find_text_columns());
-  DecimalHints hints = {.given = options_.decimal_mark, .delimiter = layout_.delimiter};
+  if (layout_.is_typed) return {};
+  TableHints hints = {.given_mark = options_.decimal_mark,
+                      .given_order = options_.date_order,
+                      .delimiter = layout_.delimiter,
+                      .allows_json = layout_.is_export};
+  for (const Column& column : columns_) column.survey.add_to(&hints);
   for (std::size_t at = 0; at < columns_.size(); ++at) {
-    if (!is_text[at]) columns_[at].survey.add_to(&hints);
-  }
-  for (std::size_t at = 0; at < columns_.size(); ++at) {
-    if (is_text[at] || columns_[at].name.empty()) continue;
-    ASHLAR_TRY(choose_type(columns_[at], hints, input));
+    Column& column = columns_[at];
+    if (column.name.empty()) continue;
+    // pandas and R leave the column of their row names unnamed.
+    const bool is_key =
+        std::ranges::contains(key_columns, at) || (at == 0 && layout_.header[0].empty());
+    column.type = column.survey.type(column.name, is_key, hints);
+    if (column.type.problem.empty()) continue;
+    const CellExample& cell = column.type.unclear_cell;
+    return input.error_at(
+        cell.line,
+        fmt::format("{0} in the column {1} {2}, or keep the column as text with --text {1}",
+                    cell.text, quoted_excerpt(column.name), column.type.problem));
   }
   report_types();
   report_markers();
   return {};
 }
 
-Status CsvColumns::choose_type(Column& column, const DecimalHints& hints,
-                               const TextInput& input) const {
-  column.type = column.survey.type(column.name, hints, layout_.is_export);
-  if (column.type == ColumnType::kAmbiguous) {
-    const CellExample& cell = column.survey.ambiguous_cell();
-    return input.error_at(
-        cell.line,
-        fmt::format("{} in the column {} is ambiguous: its mark may be decimal or separate "
-                    "thousands; give --decimal point or --decimal comma, or keep it as text with "
-                    "--text COLUMN",
-                    cell.text, quoted_excerpt(column.name)));
-  }
-  if (column.type == ColumnType::kText && column.survey.is_numeric()) {
-    const CellExample cell = column.survey.spoiling_cell(hints.given);
-    return input.error_at(cell.line,
-                          fmt::format("--numeric: {} in the column {} is not a number like the "
-                                      "others; correct it, or store it as null with --null TEXT",
-                                      cell.text, quoted_excerpt(column.name)));
-  }
-  const std::string doubt = column.survey.doubt(column.name, column.type, hints);
-  if (doubt.empty()) return {};
-  on_note_(fmt::format("warning: the column {} {}", quoted_excerpt(column.name), doubt));
-  return {};
+std::string CsvColumns::key_text(std::string_view cell, std::size_t column) const {
+  const ColumnType& type = columns_[column].type;
+  if (type.kind == ColumnKind::kDate && !is_missing_marker(cell))
+    return iso_date_text(cell, type.date_order);
+  if (type.kind != ColumnKind::kNumber || layout_.is_export || is_digits(cell))
+    return std::string(text_of(cell));
+  auto number = read_cell_number(cell, type.decimal_mark);
+  if (!number) return std::string(cell);
+  // Beside the id 1.1, the id 1.0 is meant as it is written.
+  if (number->is_whole() && columns_[column].survey.has_only_integers()) number->fraction = {};
+  std::string text;
+  number->append_json(&text);
+  return text;
 }
 
 void CsvColumns::report_markers() const {
   std::vector<std::string> names;
   std::string_view example;
   for (const Column& column : columns_) {
-    if (column.type == ColumnType::kText || column.survey.marker_cell().line == 0) continue;
+    if (column.type.kind == ColumnKind::kText || column.survey.marker_cell().line == 0) continue;
     names.push_back(column.name);
     example = column.survey.marker_cell().text;
   }
@@ -210,8 +204,8 @@ void CsvColumns::report_types() const {
   for (std::size_t at = 0; at < std::min(columns_.size(), kMostReportedColumns); ++at) {
     const Column& column = columns_[at];
     if (column.name.empty()) continue;
-    list += fmt::format("{}{} ({})", list.empty() ? "" : ", ", quoted_excerpt(column.name),
-                        type_name(column.type, column.survey.is_grouped(column.type)));
+    list += fmt::format("{}{} ({}{})", list.empty() ? "" : ", ", quoted_excerpt(column.name),
+                        type_name(column.type.kind), column.type.details);
   }
   if (list.empty()) return;
   on_note_(fmt::format("columns: {}{}", list, columns_.size() > kMostReportedColumns ? ", …" : ""));
@@ -234,7 +228,9 @@ bool CsvColumns::append_document(const CsvRow& row, std::string* out) const {
     *out += separator;
     *out += column.member;
     separator = ',';
-    if (is_null(row, at)) {
+    if (layout_.is_typed && at < row.cells.size()) {
+      append_typed_cell(row.cells[at], row.is_quoted[at] || at == 0, out);
+    } else if (is_null(row, at)) {
       *out += "null";
     } else if (!append_cell(row.cells[at], column.type, out)) {
       return false;
@@ -244,23 +240,40 @@ bool CsvColumns::append_document(const CsvRow& row, std::string* out) const {
   return true;
 }
 
-bool CsvColumns::append_cell(std::string_view cell, ColumnType type, std::string* out) const {
-  if (type == ColumnType::kText) {
+// The inverse of FieldTable::set_json().
+void CsvColumns::append_typed_cell(std::string_view cell, bool is_quoted, std::string* out) const {
+  if (cell.empty() && !is_quoted) {
+    *out += "null";
+  } else if ((!is_quoted || cell.starts_with('{') || cell.starts_with('[')) && is_json(cell)) {
+    *out += compact_json(cell);
+  } else {
+    const bool is_guarded = cell.starts_with('\'') && needs_json_guard(cell);
+    append_json_string(is_guarded ? cell.substr(1) : text_of(cell), out);
+  }
+}
+
+bool CsvColumns::append_cell(std::string_view cell, const ColumnType& type,
+                             std::string* out) const {
+  if (type.kind == ColumnKind::kText || (type.kind == ColumnKind::kDate && is_iso_date(cell))) {
     append_json_string(text_of(cell), out);
     return true;
   }
-  if (type == ColumnType::kBoolean) {
-    const bool is_true = is_word(cell, "true");
-    *out += is_true ? "true" : "false";
-    return is_true || is_word(cell, "false");
+  if (type.kind == ColumnKind::kDate) {
+    const std::string date = iso_date_text(cell, type.date_order);
+    append_json_string(date, out);
+    return !date.empty();
   }
-  if (type == ColumnType::kJson) {
+  if (type.kind == ColumnKind::kBoolean) {
+    const std::optional<bool> value = read_cell_boolean(cell);
+    *out += value == true ? "true" : "false";
+    return value.has_value();
+  }
+  if (type.kind == ColumnKind::kJson) {
     if (!check_json_document(cell).ok()) return false;
     *out += compact_json(cell);
     return true;
   }
-  const auto number =
-      read_cell_number(cell, type == ColumnType::kCommaNumber ? ',' : '.', /*accepts_codes=*/true);
+  const auto number = read_cell_number(cell, type.decimal_mark, /*accepts_codes=*/true);
   if (number) number->append_json(out);
   return number.has_value();
 }

@@ -12,6 +12,12 @@
 
 namespace ashlar::tools {
 
+// How a row's numbers compare with the sums of the columns above them.
+struct RowSums {
+  std::size_t columns = 0;  // in which the cell is that sum
+  uint64_t terms = 0;       // the largest result of ColumnSurvey::add()
+};
+
 // survey() sees every row, then choose_types() is called, and then append_document() for each row.
 // No row may have more cells than the header, empty ones aside.
 //
@@ -20,17 +26,20 @@ class CsvColumns {
  public:
   CsvColumns(const CsvLayout& layout, const SourceOptions& options, const OnNote& on_note);
 
-  void survey(const CsvRow& row);
-  // Whether all cells surveyed so far in the first column are numbers.
-  bool starts_with_numbers() const { return columns_[0].survey.has_only_numbers(); }
+  RowSums survey(const CsvRow& row);
+  // Whether all cells surveyed so far in the first column are numbers, or all are dates.
+  bool starts_with_values() const {
+    return columns_[0].survey.has_only_numbers() || columns_[0].survey.has_only_dates();
+  }
 
-  // Tells the user of each choice. `has_exported_keys`: the keys are an export's first column.
-  //   kInvalidArgument  a column's numbers are ambiguous, --text or --numeric names no column,
-  //                     or a column of --numeric has other cells.
-  Status choose_types(const TextInput& input, bool has_exported_keys);
+  // Tells the user of each choice. `key_columns` is empty if the rows are numbered.
+  //   kInvalidArgument  a column's type is unclear, or --text or --numeric names no column.
+  Status choose_types(const TextInput& input, const std::vector<std::size_t>& key_columns);
 
   // False if a cell does not have its column's type, so that the file must have changed.
   bool append_document(const CsvRow& row, std::string* out) const;
+  // The cell as a part of a key: 1 for the number 1.0, and 2025-01-31 for the date 31.01.2025.
+  std::string key_text(std::string_view cell, std::size_t column) const;
   // The cell without the apostrophe that export puts before a formula, and without the
   // ObjectId(…) that mongoexport puts around an id.
   std::string_view text_of(std::string_view cell) const;
@@ -41,23 +50,16 @@ class CsvColumns {
     std::string name;    // empty if the column is left out
     std::string member;  // the name as JSON, with its colon
     ColumnSurvey survey;
-    ColumnType type = ColumnType::kText;
-    // About the cells that have a value.
-    bool has_bare_cell = false;
-    bool has_needless_quotes = false;
-
-    bool is_quoted() const { return has_needless_quotes && !has_bare_cell; }
+    ColumnType type;
   };
 
   void choose_names();
   void restore_key_field();
-  // Which columns are text whatever their cells look like.
-  Result<std::vector<bool>> find_text_columns() const;
   bool is_null(const CsvRow& row, std::size_t at) const;
-  Status choose_type(Column& column, const DecimalHints& hints, const TextInput& input) const;
   void report_types() const;
   void report_markers() const;
-  bool append_cell(std::string_view cell, ColumnType type, std::string* out) const;
+  bool append_cell(std::string_view cell, const ColumnType& type, std::string* out) const;
+  void append_typed_cell(std::string_view cell, bool is_quoted, std::string* out) const;
 
   const CsvLayout& layout_;
   const SourceOptions& options_;

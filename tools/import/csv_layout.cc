@@ -15,6 +15,7 @@
 #include "document/utf8.h"
 #include "tools/import/cell_number.h"
 #include "tools/import/cell_shape.h"
+#include "tools/import/cell_text.h"
 #include "tools/import/csv_parser.h"
 #include "tools/import/document_keys.h"
 
@@ -196,12 +197,13 @@ void compare_cell(const SampleRow& row, std::size_t column, std::span<const Samp
   if (cells > 0 && unlike == cells) found->has_label = true;
   const bool fits = below.empty() ? !is_word(shape) && shape.kind != kYear : alike * 2 > cells;
   if (!fits || shape.kind == kText) return;
-  found->has_weak_sign = true;
   // A header may be user1,user2 above such names.
   const bool is_series =
       shape.kind == kCode && ((column > 0 && row.shapes[column - 1] == shape) ||
                               (column + 1 < row.shapes.size() && row.shapes[column + 1] == shape));
-  if (shape.kind != kInitials && !is_series) found->values.push_back(column);
+  if (is_series) return;
+  found->has_weak_sign = true;
+  if (shape.kind != kInitials) found->values.push_back(column);
 }
 
 Resemblance resemblance_of(const SampleRow& row, const TableSample& sample) {
@@ -311,15 +313,30 @@ bool omits_first_name(const SampleRow& header, const TableSample& sample) {
          });
 }
 
-void report_doubtful_header(const SampleRow& header, const Resemblance& resemblance,
-                            const OnNote& on_note) {
-  const bool warns =
-      resemblance.may_be_data() || (!header.names_key && !resemblance.values.empty());
-  if (!warns && (resemblance.has_label || header.names_key || header.cells[0].empty())) return;
-  on_note(
-      fmt::format("{0}: line {1} is taken as the header; if it is data, name the columns with "
-                  "--columns NAME,…; --header {1} confirms it",
-                  warns ? "warning" : "note", header.line));
+// Whether the row is names, such as Ione,Rome, above more names, and none is usual in a header.
+bool is_row_of_names(const SampleRow& row, const TableSample& sample) {
+  constexpr std::string_view kUsualWords =
+      " address answer artist author brand category city class code color colour column comment "
+      "company country customer date department description email english field first genre group "
+      "item kind label land language last location name nom nombre note notes ort owner place "
+      "product question region role source species stadt state status subject surname target task "
+      "team term text title town type user value word ";
+  const auto is_name = [](const std::string& cell) {
+    return cell.size() < 2 || (to_lower(cell[0]) != cell[0] && to_upper(cell[1]) != cell[1]) ||
+           is_missing_marker(cell);
+  };
+  const auto is_usual = [&](const std::string& cell) { return has_listed_word(cell, kUsualWords); };
+  const std::span rows(&row, sample.rows.data() + sample.rows.size());
+  return rows.size() > 1 && row.filled > 1 && std::ranges::none_of(row.cells, is_usual) &&
+         std::ranges::all_of(
+             rows, [&](const SampleRow& each) { return std::ranges::all_of(each.cells, is_name); });
+}
+
+bool is_doubtful_header(const SampleRow& header, const Resemblance& resemblance,
+                        const TableSample& sample) {
+  if (&header != sample.rows.data()) return may_be_first_data(header, sample);
+  return !header.names_key && (resemblance.may_be_data() || !resemblance.values.empty() ||
+                               (!resemblance.has_label && is_row_of_names(header, sample)));
 }
 
 Status read_header(const TableSample& sample, const TextInput& input, const SourceOptions& options,
@@ -333,16 +350,27 @@ Status read_header(const TableSample& sample, const TextInput& input, const Sour
   const SampleRow& header = wanted != 0 ? sample.rows[0] : find_header(sample);
   const Resemblance resemblance = resemblance_of(header, sample);
   ASHLAR_TRY(check_header(header, resemblance, input, options));
+  if (wanted == 0 && is_doubtful_header(header, resemblance, sample)) {
+    return input.error_at(
+        header.line,
+        fmt::format("the row may be the header or data; confirm the header with --header "
+                    "{}, or name the columns with --columns id,name,…",
+                    header.line));
+  }
   layout->header_line = header.line;
   layout->header = header.cells;
   if (omits_first_name(header, sample)) layout->header.emplace(layout->header.begin());
   if (&header != sample.rows.data()) {
     on_note(
-        fmt::format("{}line {} is the header, and the lines above it are skipped; --header LINE "
+        fmt::format("line {} is the header, and the lines above it are skipped; --header LINE "
                     "chooses another",
-                    may_be_first_data(header, sample) ? "warning: " : "", header.line));
-  } else if (wanted == 0) {
-    report_doubtful_header(header, resemblance, on_note);
+                    header.line));
+  } else if (wanted == 0 && !resemblance.has_label && !header.names_key &&
+             !header.cells[0].empty()) {
+    on_note(
+        fmt::format("note: line {} is taken as the header; if it is data, name the columns with "
+                    "--columns NAME,…",
+                    header.line));
   }
   return {};
 }
@@ -382,6 +410,23 @@ Status choose_key(const TableSample& sample, const TextInput& input, const Sourc
   return input.error_at(std::max<uint64_t>(layout->header_line, 1), problem);
 }
 
+// Returns the layout of an export whose cells show their types, or one without columns.
+CsvLayout find_typed_layout(std::string_view text) {
+  if (!text.starts_with("\"key\",") && !text.starts_with("\"key\"\t")) return {};
+  CsvLayout layout = {.delimiter = text[5],
+                      .header_line = 1,
+                      .header = {},
+                      .key_columns = {},
+                      .is_export = true,
+                      .is_typed = true};
+  CsvRow row;
+  CsvParser(layout.delimiter, true).parse(text, true, &row);
+  // Other programs quote all names, or only those that need it.
+  if (std::ranges::contains(row.is_quoted, false) && is_utf8(row.text))
+    layout.header.assign(row.cells.begin(), row.cells.end());
+  return layout;
+}
+
 }  // namespace
 
 Result<CsvLayout> find_csv_layout(TextInput& input, const SourceOptions& options,
@@ -393,6 +438,13 @@ Result<CsvLayout> find_csv_layout(TextInput& input, const SourceOptions& options
     return layout;
   }
   TableSample sample = best_sample(buffer, options);
+  const bool states_types = !options.text_columns.empty() || !options.numeric_columns.empty() ||
+                            !options.null_texts.empty() || !options.column_names.empty() ||
+                            options.header_line > 1;
+  if (CsvLayout typed = find_typed_layout(buffer.view()); !typed.header.empty() && !states_types) {
+    if (!options.numbers_keys) ASHLAR_TRY(choose_key(sample, input, options, on_note, &typed));
+    return typed;
+  }
   for (SampleRow& row : sample.rows) {
     if (row.names_key && options.key_field.empty())
       row.names_key = !has_key_name_as_value(row, sample);

@@ -19,6 +19,8 @@ struct CsvLayout {
   std::vector<std::size_t> key_columns;  // empty: the rows are numbered
   // The first column is "key", as in the tables that export and find write.
   bool is_export = false;
+  // Only that name is in quotes, which marks an export whose cells show their types (FieldTable).
+  bool is_typed = false;
 };
 
 // Consumes nothing. A text without rows has a layout without columns.

@@ -93,6 +93,7 @@ std::size_t CsvParser::finish(std::string_view text, std::size_t end, bool is_la
   const std::string_view rest = text.substr(end);
   const bool has_pair = rest.starts_with("\r\n");
   if (!rest.empty()) rows_end_with_return_ = rest[0] == '\r' && !has_pair;
+  row->has_line_end = !rest.empty();
   row->line = line_++;
   row->text = text.substr(0, end);
   if (!encoded_.empty()) {
@@ -106,7 +107,7 @@ std::size_t CsvParser::finish(std::string_view text, std::size_t end, bool is_la
 std::string_view CsvParser::decode(std::string_view cell) {
   const std::size_t begin = decoded_.size();
   for (std::size_t at = 0; at < cell.size(); ++at) {
-    if (cell[at] == '"' || cell.substr(at).starts_with("\r\n")) ++at;
+    if (cell[at] == '"' || (!keeps_returns_ && cell.substr(at).starts_with("\r\n"))) ++at;
     const char byte = cell[at] == '\r' && rows_end_with_return_ ? '\n' : cell[at];
     if (byte == '\n') ++line_;
     decoded_ += byte;

@@ -15,7 +15,8 @@ struct CsvRow {
   std::string_view text;
   std::vector<std::string_view> cells;  // empty cells at the end are included
   std::vector<bool> is_quoted;          // for each cell
-  std::string_view problem;             // why it has no cells
+  bool has_line_end = false;
+  std::string_view problem;  // why it has no cells
 };
 
 // Rows end with LF, CRLF or CR. Blanks around a cell are dropped unless they are inside quotes.
@@ -25,8 +26,9 @@ struct CsvRow {
 // Threads: one.
 class CsvParser {
  public:
-  CsvParser(char delimiter, bool reads_quotes)
-      : delimiter_(delimiter), reads_quotes_(reads_quotes) {}
+  // `keeps_returns`: line ends inside quotes stay as they are.
+  CsvParser(char delimiter, bool reads_quotes, bool keeps_returns = false)
+      : delimiter_(delimiter), reads_quotes_(reads_quotes), keeps_returns_(keeps_returns) {}
 
   // Parses the row at the start of `text` and returns its length, or 0 if it needs more text.
   // `is_last`: there is none. A row with a problem ends with its first line.
@@ -49,6 +51,7 @@ class CsvParser {
 
   const char delimiter_;
   const bool reads_quotes_;
+  const bool keeps_returns_;
   uint64_t line_ = 1;
   bool rows_end_with_return_ = false;
   std::vector<std::size_t> encoded_;  // the cells with doubled quotes or line breaks

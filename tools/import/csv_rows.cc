@@ -27,8 +27,8 @@ bool are_lines_rows(std::string_view text, const CsvLayout& layout) {
 DataRows::DataRows(TextInput& input, const CsvLayout& layout, Quoting quoting)
     : input_(input),
       layout_(layout),
-      doubts_quotes_(quoting == Quoting::kGuess && layout.header.size() > 1),
-      parser_(layout.delimiter, quoting != Quoting::kNone) {}
+      doubts_quotes_(quoting == Quoting::kGuess && layout.header.size() > 1 && !layout.is_typed),
+      parser_(layout.delimiter, quoting != Quoting::kNone, layout.is_typed) {}
 
 Result<bool> DataRows::next(CsvRow* row) {
   while (true) {
@@ -47,8 +47,10 @@ Result<bool> DataRows::next_row(CsvRow* row) {
   ReadBuffer& buffer = input_.buffer();
   while (!buffer.view().empty() || !buffer.has_ended()) {
     if (const std::size_t length = parser_.parse(buffer.view(), buffer.has_ended(), row)) {
-      const bool is_split = doubts_quotes_ && parser_.line() > row->line + 1 &&
-                            row->line > layout_.header_line && check_stray_quote(*row);
+      bool is_split = false;
+      if (doubts_quotes_ && parser_.line() > row->line + 1 && row->line > layout_.header_line) {
+        ASHLAR_TRY_ASSIGN(is_split, check_stray_quote(*row));
+      }
       buffer.consume(is_split ? parser_.parse_first_line(buffer.view(), row) : length);
       return true;
     }
@@ -63,34 +65,17 @@ Result<bool> DataRows::next_row(CsvRow* row) {
   return false;
 }
 
-bool DataRows::check_stray_quote(const CsvRow& row) {
+Result<bool> DataRows::check_stray_quote(const CsvRow& row) {
   const bool is_tsv = layout_.delimiter == '\t';
   const bool joins_rows = are_lines_rows(row.text, layout_);
   // TSV is often written without quoting, but never by export.
-  if (joins_rows && is_tsv && !layout_.is_export) {
-    if (split_line_ == 0) split_line_ = row.line;
-    return true;
-  }
+  if (joins_rows && is_tsv && !layout_.is_export) return true;
   const bool hides_tabs = is_tsv && std::ranges::count(row.text, '\t') >= std::ssize(row.cells);
-  if ((joins_rows || hides_tabs) && joined_line_ == 0) joined_line_ = row.line;
-  return false;
-}
-
-std::vector<std::string> DataRows::warnings() const {
-  std::vector<std::string> warnings;
-  if (split_line_ != 0) {
-    warnings.push_back(fmt::format(
-        "warning: the quote in line {} is read as text, because it would join complete rows; "
-        "--quoting none reads all quotes as text, and --quoting standard pairs them",
-        split_line_));
-  }
-  if (joined_line_ != 0) {
-    warnings.push_back(fmt::format(
-        "warning: the quote in line {} joins lines that look like rows into one cell; "
-        "--quoting none reads all quotes as text, and --quoting standard confirms the cell",
-        joined_line_));
-  }
-  return warnings;
+  // Only a program that knows the rules doubles a quote.
+  if ((!joins_rows && !hides_tabs) || row.text.contains("\"\"")) return false;
+  return input_.error_at(row.line,
+                         "a quote joins lines that look like rows into one cell; --quoting none "
+                         "reads all quotes as text, and --quoting standard confirms the cell");
 }
 
 }  // namespace ashlar::tools

@@ -26,26 +26,23 @@ class DataRows {
  public:
   DataRows(TextInput& input, const CsvLayout& layout, Quoting quoting);
 
-  // False at the end. kTooLarge if a row has more than 64 MiB.
+  // False at the end.
+  //   kTooLarge         a row has more than 64 MiB.
+  //   kInvalidArgument  a quote may be text, or may join lines into one cell.
   Result<bool> next(CsvRow* row);
   // Whether the last row has only its first cell, like all rows since an empty one.
   bool is_below_gap() const { return is_below_gap_; }
-  // About the quotes so far that may not be meant as a pair.
-  std::vector<std::string> warnings() const;
 
  private:
   Result<bool> next_row(CsvRow* row);
   // For a row of several lines. Returns whether its first line is a row by itself.
-  bool check_stray_quote(const CsvRow& row);
+  Result<bool> check_stray_quote(const CsvRow& row);
 
   TextInput& input_;
   const CsvLayout& layout_;
   const bool doubts_quotes_;
   CsvParser parser_;
   bool is_below_gap_ = false;
-  // The first doubtful quote that was read as text, and the first that was not.
-  uint64_t split_line_ = 0;
-  uint64_t joined_line_ = 0;
 };
 
 }  // namespace ashlar::tools

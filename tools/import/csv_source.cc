@@ -3,29 +3,22 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
-#include "base/ascii.h"
 #include "base/try.h"
+#include "document/json_reader.h"
 #include "document/utf8.h"
-#include "tools/format/units.h"
+#include "tools/import/cell_text.h"
 #include "tools/import/csv_columns.h"
 #include "tools/import/csv_layout.h"
 #include "tools/import/csv_rows.h"
 #include "tools/import/document_keys.h"
 #include "tools/import/key_survey.h"
+#include "tools/import/row_survey.h"
 #include "tools/input/interrupt.h"
 
 namespace ashlar::tools {
 namespace {
-
-bool names_totals(std::string_view cell) {
-  constexpr std::array<std::string_view, 7> kWords = {"total", "totals", "grand total", "subtotal",
-                                                      "sum",   "summe",  "gesamt"};
-  if (cell.ends_with(':')) cell.remove_suffix(1);
-  return std::ranges::any_of(kWords, [&](auto word) { return is_word(cell, word); });
-}
 
 class CsvSource : public EntrySource {
  public:
@@ -39,7 +32,7 @@ class CsvSource : public EntrySource {
         columns_(layout_, options_, on_note_),
         keys_(options_, on_note_),
         key_columns_(layout_.key_columns),
-        rows_(*input_, layout_, options_.quoting) {}
+        row_survey_(named_width_) {}
 
   Status survey() {
     ASHLAR_TRY(input_->allow_rewind());
@@ -51,63 +44,77 @@ class CsvSource : public EntrySource {
       if (!found) break;
       ASHLAR_TRY(survey_row(rows, &ids));
     }
-    for (const std::string& warning : rows.warnings()) on_note_(warning);
+    row_survey_.finish();
+    if (const uint64_t line = row_survey_.bad_line(); line != 0 && !options_.skips_bad)
+      return input_->error_at(line, check_surveyed_row(line).message());
     ASHLAR_TRY(settle_key(ids));
-    ASHLAR_TRY(columns_.choose_types(
-        *input_, layout_.is_export && key_columns_ == std::vector<std::size_t>{0}));
-    report_doubts();
+    ASHLAR_TRY(columns_.choose_types(*input_, key_columns_));
+    return restart();
+  }
+
+  Status restart() override {
+    rows_ = std::make_unique<DataRows>(*input_, layout_, options_.quoting);
     return input_->rewind();
   }
 
   Result<bool> next(SourceEntry* read) override {
-    ASHLAR_TRY_ASSIGN(const bool found, rows_.next(&row_));
-    if (!found) keys_.finish();
+    ASHLAR_TRY_ASSIGN(const bool found, rows_->next(&row_));
     if (!found) return false;
     read->line = row_.line;
-    read->problem = check_row(rows_);
+    read->problem = check_row(*rows_);
+    if (read->problem.ok() && options_.skips_bad) read->problem = check_surveyed_row(row_.line);
     // A row that the survey skipped stays bad, even if the rows are numbered after all.
     if (read->problem.ok()) {
       read->problem = check_key(options_.skips_bad ? layout_.key_columns : key_columns_);
     }
     if (!read->problem.ok()) return true;
-    // Only JSON in a cell can make a document too deep.
-    read->entry.is_document = !layout_.is_export;
     read->entry.value.clear();
     if (!columns_.append_document(row_, &read->entry.value)) {
       return input_->error_at(row_.line, "the file has changed while it was being read");
     }
+    // Only JSON in a cell can make a document too deep.
+    if (layout_.is_export) read->problem = check_json_document(read->entry.value);
     read->is_numbered = key_columns_.empty();
     read->entry.key = read->is_numbered ? options_.key_prefix : make_key();
     return true;
   }
 
   bool makes_keys() const override { return true; }
+  bool can_restart() const override { return true; }
+  bool has_checked_rows() const override { return !layout_.is_export; }
+  bool guesses_keys() const override { return options_.key_field.empty() && !key_columns_.empty(); }
+  bool has_distinct_keys() const override {
+    return key_columns_.empty() || (guesses_keys() && !may_merge_ids_);
+  }
 
  private:
-  bool guesses_key() const { return options_.key_field.empty() && !key_columns_.empty(); }
   bool is_empty(std::size_t column) const {
     return column >= row_.cells.size() || columns_.is_null(row_.cells[column]);
   }
 
   std::string make_key() {
-    std::string id;
-    for (const std::size_t& column : key_columns_) {
-      append_key_part(columns_.text_of(row_.cells[column]), &column == &key_columns_.back(), &id);
-    }
-    const std::string& field = layout_.header[key_columns_[0]];
-    return keys_.from_field(field, id, find_name(options_.text_columns, field).has_value());
+    parts_.resize(key_columns_.size());
+    for (std::size_t at = 0; at < parts_.size(); ++at)
+      parts_[at] = columns_.key_text(row_.cells[key_columns_[at]], key_columns_[at]);
+    return keys_.from_parts(layout_.header[key_columns_[0]], parts_);
   }
 
-  Status survey_key(KeySurvey* ids) const {
+  Status survey_key(KeySurvey* ids) {
     const std::size_t column = key_columns_[0];
-    if (!is_empty(column)) return ids->add(columns_.text_of(row_.cells[column]), row_.line);
-    ids->add_missing(row_.line);
-    return {};
+    if (is_empty(column)) {
+      ids->add_missing(row_.line);
+      return {};
+    }
+    const std::string_view id = columns_.text_of(row_.cells[column]);
+    // 1 and 1.0 make the same key.
+    if (!may_merge_ids_ && count_digits(id) < id.size())
+      may_merge_ids_ = to_lower(id[0]) < 'a' || to_lower(id[0]) > 'z';
+    return ids->add(id, row_.line);
   }
 
   Status settle_key(const KeySurvey& ids) {
     if (!ids.is_usable()) {
-      on_note_(ids.warning(layout_.header[key_columns_[0]]));
+      on_note_(ids.note(layout_.header[key_columns_[0]]));
       key_columns_.clear();
     } else if (ids.first_missing_line() != 0) {
       return input_->error_at(ids.first_missing_line(), empty_key(key_columns_[0]).message());
@@ -116,20 +123,17 @@ class CsvSource : public EntrySource {
   }
 
   Status survey_row(const DataRows& rows, KeySurvey* ids) {
-    const bool is_total = !row_.cells.empty() && names_totals(row_.cells[0]);
-    // Among numbers, such a word is no value.
-    if (is_total && columns_.starts_with_numbers() && first_total_line_ == 0) {
-      first_total_line_ = row_.line;
-    }
     Status problem = check_row(rows);
-    if (problem.ok() && (options_.skips_bad || !guesses_key())) problem = check_key(key_columns_);
+    if (problem.ok() && (options_.skips_bad || !guesses_keys())) problem = check_key(key_columns_);
     if (!problem.ok()) {
       return options_.skips_bad ? Status() : input_->error_at(row_.line, problem.message());
     }
-    if (guesses_key()) ASHLAR_TRY(survey_key(ids));
-    columns_.survey(row_);
-    if (row_.cells.size() < named_width_ && ++short_rows_ == 1) first_short_line_ = row_.line;
-    last_total_line_ = is_total ? row_.line : 0;
+    if (guesses_keys()) ASHLAR_TRY(survey_key(ids));
+    if (options_.keeps_all_rows || layout_.is_typed) {
+      columns_.survey(row_);
+    } else {
+      row_survey_.add(row_, &columns_);
+    }
     return {};
   }
 
@@ -155,10 +159,23 @@ class CsvSource : public EntrySource {
       return bad_row(fmt::format("{} looks like a note, not like data; remove the line",
                                  quoted_excerpt(cells[0])));
     }
-    if (first_total_line_ != 0 && row_.line >= first_total_line_ && names_totals(cells[0])) {
-      return bad_row("the row looks like totals, not like data; remove it");
+    return check_ids();
+  }
+
+  Status check_ids() const {
+    for (const std::size_t column : layout_.key_columns) {
+      if (column >= row_.cells.size() || !looks_rounded(row_.cells[column]) || layout_.is_typed ||
+          find_name(options_.text_columns, layout_.header[column]))
+        continue;
+      return rounded_id_error(row_.cells[column]);
     }
     return {};
+  }
+
+  Status check_surveyed_row(uint64_t line) const {
+    const std::string_view problem = row_survey_.problem(line);
+    return problem.empty() ? Status()
+                           : bad_row(fmt::format("{}, store it with --all-rows", problem));
   }
 
   Status check_key(const std::vector<std::size_t>& columns) const {
@@ -180,21 +197,6 @@ class CsvSource : public EntrySource {
     return Status::invalid_argument(std::move(problem));
   }
 
-  void report_doubts() const {
-    if (short_rows_ > 0) {
-      on_note_(
-          fmt::format("warning: {} fewer cells than the header, first in line {}; the missing "
-                      "cells are stored as null",
-                      human_count(short_rows_, "row has", "rows have"), first_short_line_));
-    }
-    if (last_total_line_ != 0) {
-      on_note_(
-          fmt::format("warning: line {} looks like a row of totals, and is stored like the "
-                      "others",
-                      last_total_line_));
-    }
-  }
-
   const std::unique_ptr<TextInput> input_;
   const SourceOptions options_;
   const OnNote on_note_;
@@ -203,12 +205,11 @@ class CsvSource : public EntrySource {
   CsvColumns columns_;
   KeyMaker keys_;
   std::vector<std::size_t> key_columns_;  // empty: the rows are numbered
-  DataRows rows_;                         // the second pass
+  bool may_merge_ids_ = false;
+  std::vector<std::string> parts_;  // of the last key
+  RowSurvey row_survey_;
+  std::unique_ptr<DataRows> rows_;  // the pass after the survey
   CsvRow row_;
-  uint64_t short_rows_ = 0;
-  uint64_t first_short_line_ = 0;
-  uint64_t first_total_line_ = 0;  // rows of totals are bad from here on
-  uint64_t last_total_line_ = 0;   // the last row, if it might be totals
 };
 
 }  // namespace

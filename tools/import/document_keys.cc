@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "ashlar/key.h"
 #include "base/ascii.h"
 #include "document/json_number.h"
 #include "tools/format/text.h"
+#include "tools/import/cell_number.h"
 
 namespace ashlar::tools {
 namespace {
@@ -15,19 +17,26 @@ namespace {
 constexpr std::size_t kExcerptBytes = 60;
 constexpr std::size_t kMostListedNames = 12;
 
-// Such as 1.79E+18, which is what spreadsheets and jq 1.6 make of a long id.
+}  // namespace
+
 bool looks_rounded(std::string_view id) {
-  return id.find('+') != std::string_view::npos && spell_number(id).has_value();
+  if (!id.contains('+')) return false;
+  const auto number = read_cell_number(id, id.contains(',') ? ',' : '.');
+  return number && number->exponent.contains('+');
 }
 
-// Turns 1.0 into 1. 1.000 may be a thousand, and stays.
+Status rounded_id_error(std::string_view id) {
+  return Status::invalid_argument(
+      fmt::format("the id {} seems to have been rounded by another program; save the ids as text, "
+                  "or choose other keys with --key FIELD or --number",
+                  quoted_excerpt(id)));
+}
+
 std::string_view as_integer(std::string_view id) {
   const std::string_view integer = id.substr(0, id.find_first_of(".,"));
   const std::string_view rest = id.substr(integer.size());
   return (rest == ".0" || rest == ",0" || rest == ".00") && spell_number(integer) ? integer : id;
 }
-
-}  // namespace
 
 bool ends_with_any(std::string_view name, std::initializer_list<std::string_view> endings) {
   return std::ranges::any_of(endings, [&](auto ending) { return name.ends_with(ending); });
@@ -102,45 +111,24 @@ std::string numbering_note(const std::vector<std::string>& names, std::string_vi
       noun, name_list(names));
 }
 
-void append_key_part(std::string_view part, bool is_last, std::string* id) {
-  if (is_last) {
-    *id += part;
-    return;
-  }
-  for (const char byte : part) {
-    *id += byte == ':' ? "%3A" : byte == '%' ? "%25" : std::string_view(&byte, 1);
-  }
-  *id += ':';
-}
-
 KeyMaker::KeyMaker(const SourceOptions& options, OnNote on_note)
     : options_(options), on_note_(std::move(on_note)) {}
 
-std::string KeyMaker::from_field(std::string_view field, std::string_view id, bool is_text) {
+std::string KeyMaker::from_parts(std::string_view field, const std::vector<std::string>& parts) {
   std::string key = options_.key_prefix;
-  key += options_.has_integer_keys ? as_integer(id) : id;
-  if (!is_text && !has_fractions_ && id.find_first_of(".,") != std::string_view::npos) {
-    has_fractions_ = as_integer(id) == id;
-    if (float_id_.empty()) float_id_ = id;
+  if (parts.size() > 1) {
+    key += join_key(std::vector<KeyPart>(parts.begin(), parts.end()));
+  } else {
+    key += options_.has_integer_keys ? as_integer(parts[0]) : std::string_view(parts[0]);
   }
-  if (++count_ == 1 && options_.key_field.empty()) {
+  if (!has_noted_ && options_.key_field.empty()) {
+    has_noted_ = true;
     on_note_(fmt::format(
         "keys come from the field {}, starting with {}; --key FIELD chooses another{}",
         quoted_excerpt(field), quoted_excerpt(key),
         options_.key_prefix.empty() ? ", and --prefix TEXT puts text before each key" : ""));
   }
-  if (!has_warned_ && looks_rounded(id)) {
-    has_warned_ = true;
-    on_note_(fmt::format("warning: the id {} seems to have been rounded by another program",
-                         quoted_excerpt(id)));
-  }
   return key;
-}
-
-void KeyMaker::finish() const {
-  if (float_id_.empty() || has_fractions_ || options_.has_integer_keys) return;
-  on_note_(fmt::format("warning: keys such as {} have a fraction; --integer-keys makes that {}",
-                       float_id_, as_integer(float_id_)));
 }
 
 }  // namespace ashlar::tools

@@ -41,9 +41,12 @@ std::string missing_key_problem(const std::vector<std::string>& names, std::stri
 // Says that the documents are numbered because none of `names` is a usual key field.
 std::string numbering_note(const std::vector<std::string>& names, std::string_view noun);
 
-// Appends one field of a key. In all but the last, ':' and '%' are percent-encoded, so that
-// different values never make the same key.
-void append_key_part(std::string_view part, bool is_last, std::string* id);
+// Whether an id is like 1.79E+18, which is what spreadsheets and jq 1.6 make of a long one.
+bool looks_rounded(std::string_view id);
+Status rounded_id_error(std::string_view id);
+
+// Turns 1.0 into 1. 1.000 may be a thousand, and stays.
+std::string_view as_integer(std::string_view id);
 
 // Threads: one.
 class KeyMaker {
@@ -51,18 +54,14 @@ class KeyMaker {
   // `options` must outlive it.
   KeyMaker(const SourceOptions& options, OnNote on_note);
 
-  // The key for the text `id` in `field`. The first call names the field, if it was a guess.
-  std::string from_field(std::string_view field, std::string_view id, bool is_text);
-  // Call it after the last key. Warns if ids that are not text were whole numbers such as 1.0.
-  void finish() const;
+  // The key for the texts of its fields. Several are joined as make_key() joins them. The first
+  // call names `field`, if it was a guess.
+  std::string from_parts(std::string_view field, const std::vector<std::string>& parts);
 
  private:
   const SourceOptions& options_;
   const OnNote on_note_;
-  uint64_t count_ = 0;
-  bool has_warned_ = false;
-  std::string float_id_;        // the first such as 1.0
-  bool has_fractions_ = false;  // an id such as 1.1 shows that 1.0 is meant
+  bool has_noted_ = false;
 };
 
 }  // namespace ashlar::tools

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,15 @@ class EntrySource {
   virtual Result<bool> next(SourceEntry* read) = 0;
   // Whether keys are made from documents, as opposed to the lines of an export, which state them.
   virtual bool makes_keys() const = 0;
+  // Whether the user has not said which field makes them.
+  virtual bool guesses_keys() const { return false; }
+  // Whether the source has already looked for bad lines.
+  virtual bool has_checked_rows() const { return false; }
+  // Whether restart() may be called, after which next() begins with the first entry again.
+  virtual bool can_restart() const { return false; }
+  virtual Status restart() { return {}; }
+  // The number of entries that the keys overwrite, if it is known and no key comes twice.
+  virtual std::optional<uint64_t> overwrites() const { return std::nullopt; }
   // Whether the keys may be stored in any order: none comes twice, or any of its copies will do.
   virtual bool has_distinct_keys() const { return false; }
   // For a source without lines: takes over the report of a key that the database refuses, and drops

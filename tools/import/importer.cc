@@ -6,10 +6,10 @@
 #include <array>
 #include <utility>
 
-#include "base/limits.h"
 #include "base/try.h"
 #include "document/json_reader.h"
 #include "tools/format/json_text.h"
+#include "tools/import/checked_source.h"
 #include "tools/input/interrupt.h"
 #include "types/server_keys.h"
 
@@ -38,22 +38,6 @@ void add_entry(std::string_view key, std::string_view value, std::optional<uint6
   }
 }
 
-// What the engine would refuse, found here so that the line can be named.
-Status check_limits(const JsonLine& entry) {
-  if (entry.key.empty() && !entry.is_server_key()) {
-    return Status::invalid_argument("the key is empty");
-  }
-  if (entry.key.size() > kMaximumKeyBytes) {
-    return Status::too_large(
-        fmt::format("the key has {} bytes; 65536 are allowed", entry.key.size()));
-  }
-  if (entry.value.size() > kMaximumValueBytes) {
-    return Status::too_large(fmt::format("the value has {} bytes; {} are allowed",
-                                         entry.value.size(), kMaximumValueBytes));
-  }
-  return {};
-}
-
 }  // namespace
 
 Importer::Importer(OpenDatabase open_database, EntrySource& source, std::string name,
@@ -69,6 +53,8 @@ Status Importer::run(const OnProgress& on_progress) {
   Status imported = import_all(on_progress);
   // A sound file without entries yields an empty database.
   if (imported.ok() && report_.bad == 0) imported = open_database();
+  if (imported.ok() && !options_.check_only && !numbers_)
+    report_.overwritten += source_.overwrites().value_or(0);
   Status finished = finish();
   return imported.ok() ? std::move(finished) : std::move(imported);
 }
@@ -78,7 +64,7 @@ Status Importer::open_database() {
   ASHLAR_TRY_ASSIGN(db_, open_database_());
   server_keys_.write_to(db_);
   most_batch_bytes_ = std::min(kMostBatchBytes, db_->most_batch_bytes());
-  if (source_.makes_keys()) {
+  if (source_.makes_keys() && !source_.overwrites()) {
     const KeyRange keys = db_->db().keys("", {.limit = 1});
     counts_overwritten_ = keys.begin() != keys.end();
   }
@@ -195,10 +181,8 @@ void Importer::warn_if_unqueryable(const JsonLine& entry) {
   if (!value.starts_with('{') && !value.starts_with('[')) return;
   const Status document = check_json_document(value);
   if (document.ok() || !is_json(value) || ++report_.unqueryable > 1) return;
-  const std::string place =
-      line_ == 0 ? redis::key_text({0, entry.key}) : fmt::format("line {}", line_);
-  on_note_(fmt::format("{}, {}, stored as text, which queries cannot read: {}", name_, place,
-                       document.message()));
+  on_note_(fmt::format("{}, {}, stored as text, which queries cannot read: {}", name_,
+                       redis::key_text({0, entry.key}), document.message()));
 }
 
 Status Importer::add(const JsonLine& entry) {
@@ -207,7 +191,8 @@ Status Importer::add(const JsonLine& entry) {
     return {};
   }
   ASHLAR_TRY(open_database());
-  if (!entry.is_document) warn_if_unqueryable(entry);
+  // Redis's strings are copied as they are. The readers of lines refuse such a document.
+  if (line_ == 0) warn_if_unqueryable(entry);
   const uint64_t bytes = entry.key.size() + entry.value.size();
   const bool must_follow = server_keys_.pending_keys() > 0 && !source_.has_distinct_keys();
   if (batch_bytes_ + bytes > most_batch_bytes_ || must_follow) ASHLAR_TRY(write_batch());
@@ -253,9 +238,10 @@ Status Importer::overwrite(const Batch& batch, const uint64_t* lines) {
   const Status written = options_.check_only ? Status() : db_->write(batch);
   if (written.ok()) {
     report_.imported += batch.size();
+    if (numbers_ || source_.overwrites()) return written;
     std::size_t at = 0;
     batch.for_each_write([&](const Batch::Write& write) {
-      if (!numbers_) count_key(write.key, 0, lines[at], counts_overwritten_ && existing[at]);
+      count_key(write.key, 0, lines[at], counts_overwritten_ && existing[at]);
       ++at;
     });
   }

@@ -52,10 +52,10 @@ Status JsonKeyFields::choose(std::string_view document) {
   return {};
 }
 
-Result<std::string> JsonKeyFields::read_id(std::string_view document) {
+Status JsonKeyFields::read_id(std::string_view document, std::vector<std::string>* parts) {
   if (fields_.empty()) ASHLAR_TRY(choose(document));
-  std::string id;
-  is_text_ = true;
+  parts->clear();
+  is_rounded_ = false;
   for (const std::string& field : fields_) {
     const std::string_view json = field_value(document, field);
     if (const auto flaw = id_flaw(field, json, fields_.size() > 1); !flaw.empty()) {
@@ -64,12 +64,12 @@ Result<std::string> JsonKeyFields::read_id(std::string_view document) {
                       "leave such documents out with --skip-bad",
                       quoted_excerpt(field), flaw));
     }
-    is_text_ = is_text_ && json[0] == '"';
-    append_key_part(
-        json[0] == '"' ? unescape_json(json.substr(1, json.size() - 2)) : std::string(json),
-        &field == &fields_.back(), &id);
+    is_rounded_ = json[0] != '"' && looks_rounded(json);
+    if (is_rounded_) return rounded_id_error(json);
+    parts->push_back(json[0] == '"' ? unescape_json(json.substr(1, json.size() - 2))
+                                    : std::string(as_integer(json)));
   }
-  return id;
+  return {};
 }
 
 }  // namespace ashlar::tools

@@ -3,15 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <set>
 
-#include "base/ascii.h"
 #include "base/try.h"
 #include "tools/format/json_text.h"
 #include "tools/format/units.h"
+#include "tools/import/cell_text.h"
 #include "tools/import/document_keys.h"
 #include "tools/import/json_fields.h"
+#include "tools/import/json_key_fields.h"
 #include "tools/import/wrapped_array.h"
 
 namespace ashlar::tools {
@@ -19,33 +19,37 @@ namespace {
 
 // An array of so many objects is a data set, whatever stands beside it.
 constexpr int kMinimumDataSetObjects = 100;
+// Bounds the search for a table among empty ones, which is quadratic.
+constexpr std::size_t kMaximumEmptyTables = 20;
 
-// Whether a word of a name such as next_page or totalCount describes a web API's response.
-bool names_metadata(std::string_view name) {
-  constexpr std::string_view kWords =
-      " bbox count crs cursor error errors etag extensions kind limit links meta metadata more "
-      "next object "
-      "odata offset ok page pages pagination paging prev previous schema skip status success took "
-      "total type version ";
-  std::string word = " ";
-  for (std::size_t at = 0; at <= name.size(); ++at) {
-    const int byte = at < name.size() ? static_cast<unsigned char>(name[at]) : 0;
-    if (std::islower(byte) == 0) {
-      if (kWords.find(word + ' ') != std::string_view::npos) return true;
-      word = " ";
-    }
-    if (std::isalpha(byte) != 0) word += to_lower(name[at]);
-  }
-  return false;
-}
+// Words in the names of a web API's response. An order or a ticket may have those of the second
+// list too.
+constexpr std::string_view kResponseWords =
+    " bbox crs cursor error errors etag extensions links meta metadata more next object odata "
+    "offset ok page pagination paging prev previous schema skip success took ";
+constexpr std::string_view kSharedWords = " count kind limit pages status total type version ";
 
 // The members that look like data, beside the array or beside an object around it.
-std::vector<std::string> data_beside_array(const SingleObject& object) {
+std::vector<std::string> data_beside_array(const SingleObject& object, std::string_view json) {
+  const std::string_view array = field_value(json, object.array_name);
+  const std::string length =
+      array.starts_with('[') ? std::to_string(array_elements(array).size()) : "";
+  const auto own_name = [](std::string_view name) { return name.substr(name.rfind('.') + 1); };
   std::vector<std::string> names = object.names;
   std::erase_if(names, [&](const std::string& name) {
-    const std::size_t last = name.rfind('.') + 1;
-    return !object.array_name.starts_with(name.substr(0, last)) ||
-           (object.array_name + '.').starts_with(name + '.') || names_metadata(name.substr(last));
+    return !object.array_name.starts_with(name.substr(0, name.rfind('.') + 1)) ||
+           (object.array_name + '.').starts_with(name + '.');
+  });
+  const auto describes_response = [&](const std::string& name) {
+    if (has_listed_word(own_name(name), kResponseWords)) return true;
+    if (!has_listed_word(own_name(name), kSharedWords)) return false;
+    const std::string value = to_lower(field_value(json, name));
+    return value == length || is_listed(value, R"( 200 "ok" "success" "featurecollection" )");
+  };
+  if (std::ranges::none_of(names, describes_response)) return names;
+  std::erase_if(names, [&](const std::string& name) {
+    return has_listed_word(own_name(name), kResponseWords) ||
+           has_listed_word(own_name(name), kSharedWords);
   });
   return names;
 }
@@ -75,13 +79,28 @@ std::size_t count_object_members(std::string_view object) {
   return count;
 }
 
-// Returns the name for --members of {"a": {…}, "b": {…}} or {"users": {"a": {…}, "b": {…}}}.
-std::string find_document_map(std::string_view object) {
-  const std::size_t count = is_json(object) ? count_object_members(object) : 0;
-  if (count != 1) return count > 1 ? "." : "";
-  JsonMembers only(object);
-  only.next();
-  return count_object_members(only.value()) > 1 ? only.name() : ".";
+// The members that map keys to documents, as the tables of TinyDB do.
+std::vector<std::string> find_tables(std::string_view object) {
+  std::vector<std::string> names;
+  for (JsonMembers members(object); members.next();) {
+    const std::string_view value = members.value();
+    const std::size_t count = value.starts_with('{') ? count_object_members(value) : 0;
+    if (count > 1 || (count == 1 && is_digits(member_names(value)[0])))
+      names.push_back(members.name());
+  }
+  return names;
+}
+
+// Whether the members of `object` are arrays of plain values, all of one length.
+bool holds_lists(std::string_view object) {
+  std::set<std::size_t> lengths;
+  std::size_t count = 0;
+  for (JsonMembers columns(object); columns.next(); ++count) {
+    if (!columns.value().starts_with('[')) return false;
+    lengths.insert(array_elements(columns.value()).size());
+  }
+  return count > 1 && lengths.size() == 1 && *lengths.begin() > 1 &&
+         arrays_of_objects(object).empty();
 }
 
 // Whether the members of `object` are columns: objects with the same names, which are either row
@@ -108,38 +127,81 @@ bool holds_columns(std::string_view object) {
   return std::ranges::all_of(rows, [](auto& row) { return parse_integer(row).ok(); });
 }
 
-// Warns of the layouts of pandas' to_json() in which a row is not an object.
-void warn_of_data_frame(std::string_view object, const OnNote& on_note) {
-  const bool is_split = field_value(object, "columns").starts_with('[') &&
-                        field_value(object, "data").starts_with('[') &&
-                        arrays_of_objects(object).empty() && member_names(object).size() <= 3;
-  if (!is_split && !holds_columns(object)) return;
-  on_note(fmt::format(
-      "warning: the file looks like a pandas table with orient=\"{}\", whose rows do not become "
-      "documents; write it with to_json(FILE, orient=\"table\", double_precision=15, "
-      "date_unit=\"us\"), or with jq 1.7 or later type: jq '{}' FILE | ashlar DB import -",
-      is_split ? "split" : "columns",
-      !is_split ? "(first(.[]) | keys_unsorted[]) as $i | {index: $i} + map_values(.[$i])"
-                : "range(.data | length) as $i | {index: (.index[$i] // $i)} + "
-                  "([.columns, .data[$i]] | transpose | map({\"\\(.[0])\": .[1]}) | add)"));
+// For the layouts of pandas in which a row is not an object, returns the jq filter that gives rows.
+std::string_view data_frame_filter(std::string_view object) {
+  if (field_value(object, "columns").starts_with('[') &&
+      field_value(object, "data").starts_with('[') && arrays_of_objects(object).empty() &&
+      member_names(object).size() <= 3) {
+    return "range(.data | length) as $i | {index: (.index[$i] // $i)} + "
+           "([.columns, .data[$i]] | transpose | map({\"\\(.[0])\": .[1]}) | add)";
+  }
+  if (!holds_columns(object) && !holds_lists(object)) return "";
+  return "(first(.[]) | keys_unsorted[]) as $i | {index: $i} + map_values(.[$i])";
 }
 
-void choose_array(const SingleObject& object, bool is_line, const OnNote& on_note,
-                  SourceOptions* options) {
-  const std::vector<std::string> data = data_beside_array(object);
-  const bool is_record = is_line || (!data.empty() && !is_data_set(object.array_text));
-  if (is_record && !elements_have_keys(object, *options)) {
-    if (!options->numbers_keys) return;
-    return on_note(fmt::format(
-        "note: the object is one document; --array {} imports the elements of that array instead",
-        quoted_excerpt(object.array_name)));
+Status unclear_object(const TextInput& input, std::string_view problem) {
+  return input.error_at(
+      1, fmt::format("{}; --format json stores the whole object as one document", problem));
+}
+
+// `data` has the members that would be lost.
+Status choose_array(const SingleObject& object, const std::vector<std::string>& data, bool is_line,
+                    const TextInput& input, const OnNote& on_note, SourceOptions* options) {
+  const std::string name = quoted_excerpt(object.array_name);
+  const bool has_keys = elements_have_keys(object, *options);
+  const bool is_record = data.empty() ? is_line && !has_keys
+                                      : is_line || (!has_keys && !is_data_set(object.array_text));
+  if (is_record && options->key_field.empty()) {
+    if (options->numbers_keys)
+      on_note(fmt::format(
+          "note: the object is one document; --array {} imports the elements of that array instead",
+          name));
+    return {};
+  }
+  if (!data.empty() && options->key_field.empty()) {
+    return unclear_object(
+        input,
+        fmt::format("the object may be one document or a list of them; --array {} stores the "
+                    "elements and leaves out {}",
+                    name, name_list(data)));
   }
   options->array_name = object.array_name;
-  on_note(fmt::format(
-      "{}the documents are the elements of {}, and the rest of the object is skipped{}; "
-      "--format json takes the whole object as one document",
-      data.empty() ? "" : "warning: ", quoted_excerpt(object.array_name),
-      data.empty() ? "" : ", including " + name_list(data)));
+  on_note(
+      fmt::format("the documents are the elements of {}, and the rest of the object is skipped; "
+                  "--format json takes the whole object as one document",
+                  name));
+  return {};
+}
+
+// For an object that has no single array of documents.
+Status choose_members(std::string_view json, const TextInput& input, const OnNote& on_note,
+                      SourceOptions* options) {
+  const std::vector<std::string> tables = find_tables(json);
+  const std::vector<std::string> names = member_names(json);
+  const auto is_empty_table = [&](const std::string& name) {
+    const std::string_view value = field_value(json, name);
+    return value.starts_with('{') && !JsonMembers(value).next();
+  };
+  if (tables.size() == 1 && names.size() <= kMaximumEmptyTables &&
+      std::ranges::count_if(names, is_empty_table) + 1 == std::ssize(names)) {
+    options->members_name = tables[0];
+  } else if (tables.size() * 2 >= count_object_members(json) && !tables.empty()) {
+    return unclear_object(
+        input,
+        fmt::format("the object has the tables {}; import each with --members NAME --prefix NAME:",
+                    name_list(tables)));
+  } else if (count_object_members(json) > 0) {
+    options->members_name = ".";
+  } else if (arrays_of_objects(json).size() > 1) {
+    return unclear_object(input, "the object has several lists" + wrapped_array_hint(json));
+  } else {
+    return {};
+  }
+  on_note(
+      fmt::format("the documents are the members of one object, and their names are the keys, as "
+                  "with --members {}; --format json takes the whole object as one document",
+                  quoted_excerpt(options->members_name)));
+  return {};
 }
 
 }  // namespace
@@ -154,24 +216,25 @@ Status find_json_layout(TextInput& input, const OnNote& on_note, SourceOptions* 
     on_note("the documents are the rows of a pandas table, as with --array data");
     return {};
   }
-  warn_of_data_frame(json, on_note);
   const bool is_line =
       ends_with_any(input.name(), {".jsonl", ".ndjson", ".jsonl.gz", ".ndjson.gz"});
-  const bool is_wrapper = !object.array_name.empty() &&
-                          (data_beside_array(object).empty() || is_data_set(object.array_text));
-  if (!is_line && !is_wrapper && !options->numbers_keys && options->key_field.empty()) {
-    options->members_name = find_document_map(object.text);
+  if (const std::string_view filter = data_frame_filter(json); !filter.empty() && !is_line) {
+    return input.error_at(
+        1,
+        fmt::format(
+            "the object is a table whose rows are not objects, as pandas writes it; --format json "
+            "keeps it whole. For its rows, with jq 1.7 or later, type: jq '{}' FILE | ashlar DB "
+            "import -",
+            filter));
   }
-  if (!options->members_name.empty()) {
-    on_note(
-        fmt::format("the documents are the members of one object, and their names are the keys, as "
-                    "with --members {}; "
-                    "--format json takes the whole object as one document",
-                    quoted_excerpt(options->members_name)));
-  } else if (!object.array_name.empty()) {
-    choose_array(object, is_line, on_note, options);
-  }
-  return {};
+  // The reader names the fault of an object that is not valid.
+  const auto data = json == "{}" ? std::vector<std::string>() : data_beside_array(object, json);
+  const bool is_wrapper =
+      !object.array_name.empty() && (data.empty() || is_data_set(object.array_text));
+  if (!is_line && !is_wrapper && !options->numbers_keys && options->key_field.empty())
+    ASHLAR_TRY(choose_members(json, input, on_note, options));
+  if (!options->members_name.empty() || object.array_name.empty()) return {};
+  return choose_array(object, data, is_line, input, on_note, options);
 }
 
 }  // namespace ashlar::tools

@@ -10,6 +10,7 @@
 #include "document/json_reader.h"
 #include "tools/format/collection_json.h"
 #include "tools/format/json_text.h"
+#include "tools/import/cell_text.h"
 #include "tools/import/document_keys.h"
 #include "tools/import/index_lines.h"
 #include "tools/import/json_fault.h"
@@ -19,7 +20,6 @@
 #include "tools/import/key_survey.h"
 #include "tools/import/mongo_values.h"
 #include "tools/import/wrapped_array.h"
-#include "tools/input/interrupt.h"
 
 namespace ashlar::tools {
 namespace {
@@ -79,43 +79,43 @@ bool mentions_key_field(std::string_view sample) {
 
 // Such as {"key": "a", "value": 1, "ttl": 5}, which was probably meant as the line of an export.
 bool resembles_entry(std::string_view object) {
-  return field_value(object, "key").starts_with('"') && !field_value(object, "value").empty();
+  const auto names_expiry = [](const std::string& name) {
+    return has_listed_word(name, " ttl expire expires expiry ");
+  };
+  return field_value(object, "key").starts_with('"') && !field_value(object, "value").empty() &&
+         std::ranges::any_of(member_names(object), names_expiry);
 }
+
+constexpr std::string_view kNedbProblem =
+    "the file is NeDB's log, which also has old and deleted documents; type: jq -n 'reduce (inputs "
+    "| select(._id)) as $d ({}; .[$d._id | tostring] = $d) | .[] | select(.[\"$$deleted\"] | not)' "
+    "FILE | ashlar DB import -";
 
 bool states_keys(const SourceOptions& options) {
   return options.numbers_keys || !options.key_field.empty() || !options.members_name.empty();
 }
 
-// One pass over the file.
 class JsonSource : public EntrySource {
  public:
-  JsonSource(std::shared_ptr<TextInput> input, SourceOptions options, OnNote on_note,
-             bool checks_ids)
+  JsonSource(std::unique_ptr<TextInput> input, SourceOptions options, OnNote on_note)
       : input_(std::move(input)),
         options_(std::move(options)),
         on_note_(std::move(on_note)),
         keys_(options_, on_note_),
         fields_(options_.key_field),
-        objects_(*input_, options_, on_note_),
-        checks_ids_(checks_ids),
+        checks_ids_(!states_keys(options_)),
         is_numbered_(options_.numbers_keys) {
     if (options_.format == SourceFormat::kEntries) content_ = Content::kEntries;
     if (states_keys(options_)) content_ = Content::kDocuments;
+    start_pass(on_note_);
   }
 
-  // Reads the file, and returns the warning if the guessed field is no key.
-  Result<std::string> survey_ids() {
-    for (SourceEntry read; ids_.is_usable() && !is_numbered_ && content_ != Content::kEntries;) {
-      if (interrupted()) return interrupted_error();
-      lacks_id_ = false;
-      const Result<bool> found = next(&read);
-      // The second pass reports bad input, after the documents before it.
-      if (found.status().is(StatusCode::kInvalidArgument)) break;
-      ASHLAR_TRY(found.status());
-      if (!*found) break;
-      if (lacks_id_ && !options_.skips_bad) ids_.add_missing(read.line);
-    }
-    return ids_.is_usable() ? std::string() : ids_.warning(fields_.names()[0]);
+  Status restart() override {
+    ASHLAR_TRY(input_->rewind());
+    start_pass([](const std::string&) {});
+    checks_ids_ = false;
+    indexes_.clear();
+    return {};
   }
 
   Result<bool> next(SourceEntry* read) override {
@@ -128,18 +128,24 @@ class JsonSource : public EntrySource {
 
   std::vector<IndexInfo> indexes() const override { return indexes_; }
   bool makes_keys() const override { return content_ == Content::kDocuments; }
+  bool can_restart() const override { return input_->can_rewind(); }
+  bool guesses_keys() const override {
+    return makes_keys() && !is_numbered_ && options_.key_field.empty();
+  }
+  bool has_distinct_keys() const override {
+    return is_numbered_ || (makes_keys() && !states_keys(options_) && !has_unique_field_);
+  }
 
  private:
   enum class Content : unsigned char { kUnknown, kEntries, kDocuments };
 
+  void start_pass(OnNote on_note) {
+    if (!options_.array_name.empty()) input_->narrow_to_array(options_.array_name);
+    objects_ = std::make_unique<JsonObjects>(*input_, options_, std::move(on_note));
+  }
+
   Result<bool> read_record(SourceEntry* read) {
-    ASHLAR_TRY_ASSIGN(const bool found, objects_.next(&record_));
-    if (std::exchange(may_hold_documents_, false) && !found) {
-      on_note_(
-          "warning: the whole file is stored as one document; --array FIELD imports the "
-          "elements of an array in it, and --members FIELD the members of an object");
-    }
-    if (!found) keys_.finish();
+    ASHLAR_TRY_ASSIGN(const bool found, objects_->next(&record_));
     if (!found) return false;
     read->line = record_.start.line;
     read->problem = {};
@@ -149,7 +155,7 @@ class JsonSource : public EntrySource {
     } else if (content_ == Content::kEntries) {
       read_entry(read);
     } else {
-      read_document(read);
+      ASHLAR_TRY(read_document(read));
       if (read->problem.ok()) ASHLAR_TRY(make_key(read));
     }
     return true;
@@ -164,26 +170,25 @@ class JsonSource : public EntrySource {
       record_.text = first_record_;
       ASHLAR_TRY(input_->buffer().fill(kSampleBytes));
       const std::string_view sample = input_->buffer().view().substr(0, kSampleBytes);
-      has_entries = objects_.is_outermost() && has_entry_line(sample);
+      has_entries = objects_->is_outermost() && has_entry_line(sample);
       has_later_keys = mentions_key_field(sample);
+    }
+    if (!has_entries && resembles_entry(record_.text)) {
+      return input_->error_at(record_.start.line,
+                              "the object is like the line of an export, but has other members; "
+                              "give its expiry time as "
+                              "\"expires_at_ms\", or store each object whole with --key key");
     }
     if (!has_entries && !has_later_keys) number_if_keyless(record_.text);
     content_ = has_entries ? Content::kEntries : Content::kDocuments;
-    if (!has_entries && resembles_entry(record_.text)) {
-      on_note_(fmt::format(
-          "warning: line {} has \"key\" and \"value\", but also members that an export does not "
-          "have, so each object is stored whole; --format entries names the unknown member",
-          record_.start.line));
-    }
     return {};
   }
 
   void number_if_keyless(std::string_view object) {
     const std::vector<std::string> names = member_names(object);
-    const bool is_outermost = objects_.is_outermost();
+    const bool is_outermost = objects_->is_outermost();
     if (find_key_field(names, "") || (is_outermost && is_only_wrapper(object))) return;
     is_numbered_ = true;
-    may_hold_documents_ = is_outermost && object.find_first_of("{[", 1) != std::string_view::npos;
     on_note_(numbering_note(names, "field") + (is_outermost ? wrapped_array_hint(object) : ""));
   }
 
@@ -193,6 +198,7 @@ class JsonSource : public EntrySource {
     if (entry.ok()) {
       read->entry = std::move(entry).value();
       read->entry.key.insert(0, options_.key_prefix);
+      if (!read->entry.is_document && options_.format != SourceFormat::kEntries) check_value(read);
     } else if (is_json_object(record_.text) && is_index_line(record_.text)) {
       read->problem = add_index_definition(field_value(record_.text, kIndexMember), &indexes_);
     } else if (is_json_object(record_.text)) {
@@ -205,31 +211,43 @@ class JsonSource : public EntrySource {
     }
   }
 
-  void read_document(SourceEntry* read) {
-    const std::string_view text = record_.text;
-    read->entry.is_document = text.starts_with('{') && check_json_document(text).ok();
-    if (!read->entry.is_document && !is_json_object(text)) {
-      return refuse(find_json_fault(text, *input_), read);
+  void check_value(SourceEntry* read) const {
+    const std::string_view value = field_value(record_.text, "value");
+    if (const Status flaw = value.empty() ? Status() : check_json_document(value); !flaw.ok()) {
+      read->problem = Status::invalid_argument(
+          fmt::format("queries could not read the value: {}; correct it, or store it as text with "
+                      "--format entries",
+                      flaw.message()));
     }
-    if (!read->entry.is_document && is_too_deep_json(text)) {
-      read->problem = check_json_document(text);
-      return;
+  }
+
+  Status read_document(SourceEntry* read) {
+    const std::string_view text = record_.text;
+    read->problem = check_json_document(text);
+    if (!text.starts_with('{') || !read->problem.ok()) {
+      if (!is_json_object(text)) refuse(find_json_fault(text, *input_), read);
+      return {};
     }
     std::string& document = read->entry.value;
     document = compact_json(text);
-    if (document.find("{\"$") == std::string::npos) return;
+    if (!document.contains('$')) return {};
+    for (const std::string_view name : {"$$deleted", "$$indexCreated", "$$indexRemoved"}) {
+      if (document.contains(name) && !field_value(document, name).empty())
+        return input_->error_at(read->line, kNedbProblem);
+    }
     const std::string raw = std::exchange(document, with_plain_values(document, options_.with_ms));
-    if (options_.with_ms || has_noted_times_ || raw.find("$date") == std::string::npos) return;
+    if (options_.with_ms || has_noted_times_ || raw.find("$date") == std::string::npos) return {};
     has_noted_times_ = document != with_plain_values(raw, true);
     if (has_noted_times_)
       on_note_("note: --milliseconds stores each $date as Node does: 2026-05-04T07:00:00.000Z");
+    return {};
   }
 
   // A document without an id gets a problem. Errors are those of Spool.
   Status make_key(SourceEntry* read) {
     read->entry.key = options_.key_prefix;
     if (!is_numbered_ && options_.key_field.empty() && !options_.members_name.empty()) {
-      read->entry.key += objects_.member_name();
+      read->entry.key += objects_->member_name();
       if (read->entry.key.empty()) read->problem = Status::invalid_argument("the key is empty");
     } else if (!is_numbered_) {
       ASHLAR_TRY(take_key_from_fields(read));
@@ -239,18 +257,24 @@ class JsonSource : public EntrySource {
   }
 
   Status take_key_from_fields(SourceEntry* read) {
-    const Result<std::string> id = fields_.read_id(read->entry.value);
-    if (!id.ok()) {
-      read->problem = id.status();
-      lacks_id_ = !fields_.names().empty();
-      return {};
+    read->problem = fields_.read_id(read->entry.value, &parts_);
+    if (fields_.names().empty()) return {};
+    const std::string& field = fields_.names()[0];
+    // Databases keep _id unique, so a repeated one is a version of the same document.
+    has_unique_field_ = field == "_id";
+    if (checks_ids_ && !read->problem.ok()) {
+      if (!options_.skips_bad && !fields_.is_rounded()) ids_.add_missing(read->line);
+    } else if (checks_ids_ && !has_unique_field_) {
+      ASHLAR_TRY(
+          ids_.add(options_.has_integer_keys ? as_integer(parts_[0]) : std::string_view(parts_[0]),
+                   read->line));
     }
-    if (checks_ids_) ASHLAR_TRY(ids_.add(*id, read->line));
     is_numbered_ = !ids_.is_usable();
     if (is_numbered_) {
-      on_note_(ids_.warning(fields_.names()[0], "the documents from there on"));
-    } else {
-      read->entry.key = keys_.from_field(fields_.names()[0], *id, fields_.is_text());
+      read->problem = {};
+      on_note_(ids_.note(field, can_restart() ? "the documents" : "the documents from there on"));
+    } else if (read->problem.ok()) {
+      read->entry.key = keys_.from_parts(field, parts_);
     }
     return {};
   }
@@ -263,42 +287,29 @@ class JsonSource : public EntrySource {
         Status::invalid_argument(fmt::format("column {}: {}", position.column, fault.reason));
   }
 
-  const std::shared_ptr<TextInput> input_;
+  const std::unique_ptr<TextInput> input_;
   const SourceOptions options_;
   const OnNote on_note_;
   KeyMaker keys_;
   JsonKeyFields fields_;
-  JsonObjects objects_;
+  std::vector<std::string> parts_;  // of the last key
+  std::unique_ptr<JsonObjects> objects_;
   JsonRecord record_;
   std::string first_record_;
   Content content_ = Content::kUnknown;
-  const bool checks_ids_;
+  bool checks_ids_;
   KeySurvey ids_;
   std::vector<IndexInfo> indexes_;
   bool is_numbered_;
   bool has_noted_times_ = false;
-  bool lacks_id_ = false;            // the last document, although the key field is known
-  bool may_hold_documents_ = false;  // the only object so far
+  bool has_unique_field_ = false;
 };
 
 }  // namespace
 
 Result<std::unique_ptr<EntrySource>> open_json_source(std::unique_ptr<TextInput> input,
                                                       SourceOptions options, OnNote on_note) {
-  const std::shared_ptr<TextInput> text = std::move(input);
-  const auto start_pass = [&](OnNote note, bool checks_ids) {
-    if (!options.array_name.empty()) text->narrow_to_array(options.array_name);
-    return std::make_unique<JsonSource>(text, options, std::move(note), checks_ids);
-  };
-  const bool guesses_key = !states_keys(options);
-  if (guesses_key && text->can_rewind()) {
-    ASHLAR_TRY_ASSIGN(const std::string warning,
-                      start_pass([](const std::string&) {}, true)->survey_ids());
-    options.numbers_keys = !warning.empty();
-    if (options.numbers_keys) on_note(warning);
-    ASHLAR_TRY(text->rewind());
-  }
-  return {start_pass(std::move(on_note), guesses_key && !text->can_rewind())};
+  return {std::make_unique<JsonSource>(std::move(input), std::move(options), std::move(on_note))};
 }
 
 }  // namespace ashlar::tools

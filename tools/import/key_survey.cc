@@ -9,13 +9,7 @@ namespace ashlar::tools {
 
 Status KeySurvey::add(std::string_view id, uint64_t line) {
   if (!is_usable()) return {};
-  bool repeats = seen_.add(id);
-  // Most files have ascending ids, which need no search on disk.
-  if (id.size() > highest_.size() || (id.size() == highest_.size() && id > highest_)) {
-    highest_ = id;
-  } else if (!repeats) {
-    ASHLAR_TRY_ASSIGN(repeats, seen_.is_spooled(id));
-  }
+  ASHLAR_TRY_ASSIGN(const bool repeats, seen_.add_exactly(id));
   if (repeats) flaw_ = fmt::format("repeats {} in line {}", quoted_excerpt(id), line);
   return {};
 }
@@ -28,10 +22,10 @@ void KeySurvey::add_missing(uint64_t line) {
   }
 }
 
-std::string KeySurvey::warning(std::string_view field, std::string_view documents) const {
+std::string KeySurvey::note(std::string_view field, std::string_view documents) const {
   return fmt::format(
-      "warning: the field {0} {1}, so {2} are numbered, as with --number; --key {0},FIELD makes "
-      "the key of several fields, and --key {0} lets later lines replace earlier ones",
+      "the field {0} {1}, so {2} are numbered, as with --number; --key {0},FIELD makes "
+      "the key of several fields, and --key {0} --keep-last lets the last line win",
       quoted_excerpt(field), flaw_, documents);
 }
 

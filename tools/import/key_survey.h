@@ -21,11 +21,10 @@ class KeySurvey {
   bool is_usable() const { return flaw_.empty(); }
   uint64_t first_missing_line() const { return first_missing_line_; }
   // Explains why `documents` are numbered in spite of `field`.
-  std::string warning(std::string_view field, std::string_view documents = "the documents") const;
+  std::string note(std::string_view field, std::string_view documents = "the documents") const;
 
  private:
   RepeatedKeys seen_;
-  std::string highest_;  // by length, then by bytes
   std::string flaw_;
   uint64_t first_missing_line_ = 0;
 };

@@ -71,7 +71,7 @@ std::optional<std::string> plain_value(std::string_view object, bool with_ms) {
   const std::string type = members.name();
   const std::string_view value = members.value();
   if (members.next()) return std::nullopt;
-  if (type == "$date") return plain_date(value, with_ms);
+  if (type == "$date" || type == "$$date") return plain_date(value, with_ms);
   if (type == "$binary") return plain_uuid(value);
   if ((type == "$oid" || type == "$uuid" || type == "$symbol") && value.starts_with('"')) {
     return std::string(value);

@@ -10,7 +10,7 @@ namespace ashlar::tools {
 //
 //   $oid, $uuid, $symbol                                   the string
 //   $numberInt, $numberLong, $numberDouble, $numberDecimal the number, with all its digits
-//   $date                                                  "2024-01-12T09:30:00Z", in UTC
+//   $date, and NeDB's $$date                               "2024-01-12T09:30:00Z", in UTC
 //   $binary of subtype 4                                   the UUID as a string
 //
 // All else stays, including values without a plain form, such as NaN and dates after 9999.

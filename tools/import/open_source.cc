@@ -193,8 +193,10 @@ Status complete_options(TextInput& input, const OnNote& on_note, SourceOptions* 
   }
   ASHLAR_TRY_ASSIGN(options->format, guess_format(input));
   if (const auto advice = sql_dump_advice(input.buffer().view()); !advice.empty()) {
-    on_note("warning: the file looks like an SQL dump, which import does not run; " +
-            std::string(advice) + " | ashlar DB import -");
+    return input.error_at(
+        1,
+        fmt::format("the file is an SQL dump, which import does not run; {} | ashlar DB import -",
+                    advice));
   }
   return options->format == SourceFormat::kJson ? find_json_layout(input, on_note, options)
                                                 : Status();

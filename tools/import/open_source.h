@@ -1,7 +1,7 @@
 // Recognises the format of a file to import, and opens the reader for it.
 //
-//   bytes -> gunzip -> transcode -> TextInput -+-> JsonObjects -> json_source -+-> Importer
-//                                              +-> DataRows    -> csv_source  -+
+//   bytes -> gunzip -> transcode -> TextInput -+-> JsonObjects -> json_source -+-> check_source
+//                                              +-> DataRows    -> csv_source  -+   -> Importer
 //                                              +----------------> rdb_source  -+
 #pragma once
 

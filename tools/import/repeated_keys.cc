@@ -24,6 +24,15 @@ bool RepeatedKeys::add(std::string_view key, int database) {
   return !insert(nonzero_hash(key, database));
 }
 
+Result<bool> RepeatedKeys::add_exactly(std::string_view key) {
+  if (add(key)) return true;
+  // Most files have ascending ids, which need no search on disk.
+  if (key.size() < highest_.size() || (key.size() == highest_.size() && key <= highest_))
+    return is_spooled(key);
+  highest_ = key;
+  return false;
+}
+
 bool RepeatedKeys::insert(uint64_t hash) {
   const std::size_t mask = slots_.size() - 1;
   std::size_t slot = hash & mask;

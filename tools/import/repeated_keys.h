@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -20,6 +21,8 @@ class RepeatedKeys {
  public:
   // Returns true if the key is in the table already. `database` is the server's database number.
   bool add(std::string_view key, int database = 0);
+  // As add(), but it also searches the runs. Errors are those of Spool.
+  Result<bool> add_exactly(std::string_view key);
   // Whether a key of database 0 is in a run. Errors are those of Spool.
   Result<bool> is_spooled(std::string_view key) const;
   // The repeats that add() did not report, because the earlier key had been spooled. Call it once,
@@ -37,6 +40,7 @@ class RepeatedKeys {
   std::size_t used_ = 0;
   std::vector<std::unique_ptr<HashRun>> runs_;  // largest first
   uint64_t spooled_ = 0;                        // hashes, including those that merges have dropped
+  std::string highest_;                         // of add_exactly(): by length, then by bytes
   Status failure_;
 };
 

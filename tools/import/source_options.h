@@ -2,8 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
+
+#include "tools/import/cell_date.h"
 
 namespace ashlar::tools {
 
@@ -29,13 +32,15 @@ struct SourceOptions {
   std::string members_name;    // this object maps keys to documents; "." is the outermost
   bool has_row_lines = false;  // each line is a JSON array of cells
   bool numbers_keys = false;
-  bool has_integer_keys = false;  // the id 1.0 makes the key 1
+  bool has_integer_keys = false;  // even the text 1.0 makes the key 1
   bool skips_bad = false;
   bool with_ms = false;  // each $date has milliseconds, even if they are zero
 
   // For tables. Zero or empty means not given.
   char delimiter = 0;
   char decimal_mark = 0;
+  std::optional<DateOrder> date_order;
+  bool keeps_all_rows = false;  // even those that look like totals, or are cut off
   Quoting quoting = Quoting::kGuess;
   uint64_t header_line = 0;
   std::vector<std::string> column_names;  // there is no header

@@ -12,6 +12,16 @@
 
 namespace ashlar::tools {
 
+ReadBytes spool_reader(const Spool& spool) {
+  return
+      [&spool, offset = uint64_t{0}](char* to, std::size_t bytes) mutable -> Result<std::size_t> {
+        bytes = std::min<uint64_t>(bytes, spool.size() - offset);
+        ASHLAR_TRY(spool.read(offset, to, bytes));
+        offset += bytes;
+        return bytes;
+      };
+}
+
 TextInput::TextInput(RawInput raw, std::string encoding)
     : raw_(std::move(raw)), encoding_(std::move(encoding)) {}
 
@@ -59,13 +69,7 @@ Status TextInput::rewind() {
     ASHLAR_TRY(raw_.rewind());
     return start();
   }
-  buffer_ = std::make_unique<ReadBuffer>(
-      [this, offset = uint64_t{0}](char* to, std::size_t bytes) mutable -> Result<std::size_t> {
-        bytes = std::min<uint64_t>(bytes, spool_->size() - offset);
-        ASHLAR_TRY(spool_->read(offset, to, bytes));
-        offset += bytes;
-        return bytes;
-      });
+  buffer_ = std::make_unique<ReadBuffer>(spool_reader(*spool_));
   return {};
 }
 

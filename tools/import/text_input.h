@@ -22,6 +22,9 @@ struct RawInput {
   std::function<Status()> rewind{};  // empty for a pipe
 };
 
+// Reads `spool`, which must outlive the result, from its start.
+ReadBytes spool_reader(const Spool& spool);
+
 // The text is not validated; parsers do that, because they know the line.
 //
 // Threads: one.

@@ -155,9 +155,9 @@ class SingleObjectFinder {
       array_name_ = tracker_.name();
       array_offset_ = offset;
     }
+    has_containers_ = has_containers_ || event == Event::kArray;
     has_ended_ = has_ended_ || event == Event::kEnd;
-    return !has_ended_ || arrays_ == 1 || has_inner_members_ ||
-           (!names_.empty() && names_[0] == "columns");
+    return !has_ended_ || has_containers_;
   }
 
   SingleObject finish(std::string_view text) const {
@@ -171,7 +171,7 @@ class SingleObjectFinder {
  private:
   void take_member() {
     const bool is_outermost = tracker_.depth() == 1;
-    has_inner_members_ = has_inner_members_ || !is_outermost;
+    has_containers_ = has_containers_ || !is_outermost;
     if (names_.size() < kMaximumListedMembers) names_.push_back(tracker_.name());
     follows_key_ = (is_outermost || !key_field_.empty()) && is_own_key(tracker_.name(), key_field_);
   }
@@ -183,7 +183,7 @@ class SingleObjectFinder {
   std::size_t array_offset_ = 0;
   uint64_t arrays_ = 0;
   bool follows_key_ = false;
-  bool has_inner_members_ = false;
+  bool has_containers_ = false;
   bool has_ended_ = false;
 };
 

@@ -24,7 +24,7 @@ struct SingleObject {
 };
 
 // Finds the object, unless it has `key_field` (by default _id, id or key) itself, or has neither an
-// inner object nor "columns" first. It consumes nothing, and reads only as far as it must.
+// inner object nor an array. It consumes nothing, and reads only as far as it must.
 Result<SingleObject> find_single_object(ReadBuffer& buffer, std::string_view key_field);
 
 // Replaces all but the array `name` of each object by blanks, which keeps lines and columns.

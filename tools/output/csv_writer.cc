@@ -29,8 +29,9 @@ std::string CsvWriter::text_cell(std::string_view text) const {
   return cell;
 }
 
-std::string CsvWriter::line(const std::vector<std::string>& cells) const {
-  return csv_line(cells, style_.delimiter);
+std::string CsvWriter::line(const std::vector<std::string>& cells,
+                            const std::vector<bool>& is_quoted) const {
+  return csv_line(cells, style_.delimiter, is_quoted);
 }
 
 void CsvWriter::print(std::string line, std::size_t empty_cells) const {
@@ -38,43 +39,56 @@ void CsvWriter::print(std::string line, std::size_t empty_cells) const {
 }
 
 Status FieldTable::add(std::string_view key, std::string_view value) {
-  std::vector<std::string> cells = {writer_.text_cell(key)};
+  cells_ = {writer_.text_cell(key)};
+  is_quoted_ = {false};
   if (!check_json_document(value).ok()) {
-    set_cell("value", writer_.text_cell(is_utf8(value) ? std::string(value) : escape(value)),
-             &cells);
+    ++whole_values_;
+    set_text("value", is_utf8(value) ? std::string(value) : escape(value));
   } else if (const std::string json = compact_json(value);
-             !json.starts_with('{') || !add_members(json, &cells)) {
-    set_cell("value", json_cell(json), &cells);
+             !json.starts_with('{') || !add_members(json)) {
+    ++whole_values_;
+    set_json("value", json);
   }
-  const std::string line = writer_.line(cells);
-  const SpooledRow row = {.cells = cells.size(), .bytes = line.size()};
+  const std::string line = writer_.line(cells_, is_quoted_);
+  const SpooledRow row = {.cells = cells_.size(), .bytes = line.size()};
   ASHLAR_TRY(rows_.append({reinterpret_cast<const char*>(&row), sizeof row}));
   return rows_.append(line);
 }
 
-bool FieldTable::add_members(std::string_view object, std::vector<std::string>* cells) {
+bool FieldTable::add_members(std::string_view object) {
   std::size_t columns = columns_.size();
   for (JsonMembers members(object); members.next();) {
     if (!columns_.contains(members.name()) && ++columns > kMostFieldColumns) return false;
   }
   for (JsonMembers members(object); members.next();) {
-    set_cell(members.name(), json_cell(members.value()), cells);
+    set_json(members.name(), members.value());
   }
   return true;
 }
 
-void FieldTable::set_cell(const std::string& name, std::string text,
-                          std::vector<std::string>* cells) {
-  const std::size_t column = columns_.try_emplace(name, columns_.size() + 1).first->second;
-  if (cells->size() <= column) cells->resize(column + 1);
-  (*cells)[column] = std::move(text);
+void FieldTable::set_json(const std::string& name, std::string_view json) {
+  if (json.starts_with('"'))
+    return set_text(name, with_escaped_surrogates(unescape_json(json.substr(1, json.size() - 2))));
+  if (json.starts_with('{') || json.starts_with('['))
+    return set_cell(name, writer_.text_cell(json));
+  set_cell(name, json == "null" ? "" : std::string(json));
 }
 
-std::string FieldTable::json_cell(std::string_view json) const {
-  if (json == "null") return {};
-  if (json.starts_with('{') || json.starts_with('[')) return writer_.text_cell(json);
-  if (!json.starts_with('"')) return std::string(json);
-  return writer_.text_cell(with_escaped_surrogates(unescape_json(json.substr(1, json.size() - 2))));
+void FieldTable::set_text(const std::string& name, std::string text) {
+  const bool looks_typed = text.empty() || is_json(text);
+  if (needs_json_guard(text)) text.insert(text.begin(), '\'');
+  is_typed_ = is_typed_ || looks_typed;
+  set_cell(name, writer_.text_cell(text), looks_typed);
+}
+
+void FieldTable::set_cell(const std::string& name, std::string text, bool is_quoted) {
+  const std::size_t column = columns_.try_emplace(name, columns_.size() + 1).first->second;
+  if (cells_.size() <= column) {
+    cells_.resize(column + 1);
+    is_quoted_.resize(column + 1);
+  }
+  cells_[column] = std::move(text);
+  is_quoted_[column] = is_quoted;
 }
 
 std::vector<std::string> FieldTable::header() const {
@@ -87,7 +101,7 @@ std::vector<std::string> FieldTable::header() const {
 }
 
 Status FieldTable::finish() {
-  writer_.print(writer_.line(header()));
+  writer_.print(writer_.line(header(), {is_typed_}));
   for (uint64_t offset = 0; offset < rows_.size();) {
     if (interrupted()) return interrupted_error();
     SpooledRow row;

@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <random>
 #include <system_error>
+#include <utility>
 
 #include "base/try.h"
 #include "tools/format/json_text.h"
@@ -93,6 +94,18 @@ OutputFile::~OutputFile() {
 }
 
 Status OutputFile::write(std::string_view bytes) {
+  if (separator_.empty()) return encode(bytes);
+  while (!bytes.empty()) {
+    if (!is_in_line_) ASHLAR_TRY(encode(std::exchange(separator_, ",\n")));
+    const std::string_view line = bytes.substr(0, bytes.find('\n'));
+    is_in_line_ = line.size() == bytes.size();
+    ASHLAR_TRY(encode(line));
+    bytes.remove_prefix(line.size() + (is_in_line_ ? 0 : 1));
+  }
+  return {};
+}
+
+Status OutputFile::encode(std::string_view bytes) {
   if (gzip_) return put(gzip_->compress(bytes, false));
   return terminal_ ? put(escape_controls(bytes)) : put(bytes);
 }
@@ -105,6 +118,7 @@ Status OutputFile::put(std::string_view bytes) {
 }
 
 Status OutputFile::finish() {
+  if (!separator_.empty()) ASHLAR_TRY(encode(separator_ == kArrayStart ? "[]\n" : "\n]\n"));
   ASHLAR_TRY(gzip_ ? put(gzip_->compress("", true)) : failure_);
   if (std::fflush(file_) != 0) return write_error(path_);
   if (part_.empty()) return {};

@@ -34,6 +34,9 @@ class OutputFile {
   bool is_staged() const { return !part_.empty(); }
   // Writes gzip. Call it before the first write().
   void compress() { gzip_ = std::make_unique<GzipWriter>(); }
+  // Makes one JSON array of the lines, each of which must be a JSON value. Call it before the first
+  // write().
+  void make_array() { separator_ = kArrayStart; }
 
   // For a terminal, characters are escaped as in JSON (escape_controls()). After a failure, every
   // later write() and finish() return it too.
@@ -44,11 +47,17 @@ class OutputFile {
  private:
   OutputFile(std::FILE* file, std::string path, std::string part);
 
+  static constexpr std::string_view kArrayStart = "[\n";
+
+  Status encode(std::string_view bytes);
   Status put(std::string_view bytes);
 
   std::FILE* file_;
   bool terminal_;
   std::unique_ptr<GzipWriter> gzip_;
+  // Of an array: what precedes the next line, and whether a line has begun.
+  std::string_view separator_;
+  bool is_in_line_ = false;
   Status failure_;
   std::string path_;
   std::string part_;  // what is written to until then; empty: path_ itself
