@@ -35,7 +35,7 @@ ColumnType unclear_type(const CellExample& cell, std::string problem) {
   return {.unclear_cell = cell, .problem = std::move(problem)};
 }
 
-const CellExample& later_cell(const CellExample& one, const CellExample& other) {
+CellExample later_cell(const CellExample& one, const CellExample& other) {
   return one.line > other.line ? one : other;
 }
 
@@ -115,7 +115,9 @@ uint64_t ColumnSurvey::add_number(const std::optional<CellNumber>& with_point,
                                   const std::optional<CellNumber>& with_comma,
                                   std::string_view cell, uint64_t line) {
   const bool is_same = &with_point == &with_comma;
-  const CellNumber& number = with_point ? *with_point : with_comma.value();
+  const std::optional<CellNumber>& either = with_point ? with_point : with_comma;
+  if (!either) return 0;
+  const CellNumber& number = *either;
   if (++numbers_ == 1) {
     remember(cell, line, &first_number_);
     remember(cell, line, &not_date_);
