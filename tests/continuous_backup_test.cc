@@ -15,6 +15,7 @@
 #include "care/commit_merger.h"
 #include "care/commit_shipper.h"
 #include "care/live_backup.h"
+#include "care/restore.h"
 #include "db/log/follow_request.h"
 #include "support/expect.h"
 #include "support/layered_database.h"
@@ -62,14 +63,24 @@ struct Follower {
   uint64_t database_id = 0;
 };
 
-Contents restored(SimEnv& env, std::optional<uint64_t> to_us = {}, std::string* warning = nullptr) {
+// With `refusal`, the restore must be refused, and is repeated with the time that the error gives.
+Contents restored(SimEnv& env, std::optional<uint64_t> to_us = {}, std::string* refusal = nullptr) {
   EXPECT_OK(env.remove_tree("/restored"));
-  const auto report = restore_backup_with_logger(
-      "/backup", "/restored", {.to_us = to_us, .memory_budget = 64 << 20, .env = &env},
-      [&](LogLevel, std::string_view text) {
-        EXPECT_NE(warning, nullptr) << text;
-        if (warning != nullptr) *warning = text;
-      });
+  RestoreOptions options{.to_us = to_us, .memory_budget = 64 << 20, .env = &env};
+  if (refusal != nullptr) {
+    const SpellAdvice follow = [&](const RestoreAdvice& advice) {
+      options.number = advice.number;
+      options.to_us = advice.to_us;
+      return std::string();
+    };
+    const Status refused =
+        restore_backup_with_progress("/backup", "/restored", options, follow, [](auto...) {
+          return true;
+        }).status();
+    EXPECT_CODE(refused, kInvalidArgument);
+    *refusal = refused.message();
+  }
+  const auto report = restore_backup("/backup", "/restored", options);
   EXPECT_OK(report);
   return report.ok() ? open_and_read(env, "/restored") : Contents{};
 }

@@ -538,9 +538,9 @@ expect 'of one database, it is not named' 1 0 sh -c "'$program' backups kept2 | 
 "$program" other set a 1
 "$program" other backup kept2 >/dev/null
 expect 'of several, each is' 0 2 sh -c "'$program' backups kept2 | grep -c 'of database'"
-expect 'an archive of another database leads nowhere' 2 '' "$program" restore kept2 none --to 1s
+expect 'an archive of another database leads nowhere' 2 '' "$program" restore kept2 none --backup 2 --archive kept2/log
 rm -r kept2/000002
-expect 'restore to a moment' 0 '' sh -c "'$program' restore kept2 later --to 1s >/dev/null"
+expect 'restore with the archive' 0 '' sh -c "'$program' restore kept2 later --archive kept2/log >/dev/null"
 expect 'brings the log along' 0 2 "$program" later get a
 rm -rf db/CURRENT db/MANIFEST-*
 expect 'repair saves everything without a manifest' 0 1 sh -c \

@@ -68,7 +68,8 @@ struct RestoreOptions {
   // behind for less than ten million commits, the place in the log counts that the fewest commits'
   // times contradict. What was written without an archive can't be passed. UINT64_MAX: all of it.
   std::optional<uint64_t> to_us{};
-  // The folder that was Options::log_archive; empty: `log` in the backup folder.
+  // The folder that was Options::log_archive; empty: `log` in the backup folder. If it is given
+  // without `to_us`, all of it is replayed.
   std::string log_archive{};
   // As Options::memory_budget.
   std::optional<std::size_t> memory_budget{};
@@ -88,15 +89,14 @@ struct RestoreReport {
 //   kNotFound         no such backup, or none that is old enough.
 //   kInvalidArgument  `destination` exists; the archive is that of another database than the
 //                     backup, as after a restore: name an earlier backup, or the new archive.
-//                     `log_archive` is given without `to_us`. The log ends before `to_us`, so
-//                     commits may be missing: the message has the time at which it ends.
+//                     The backup is in doubt, or the log ends before `to_us`, so commits may be
+//                     missing: the message has the number and time to give instead.
 //   kCorruption       a file of the backup or the archive is damaged or missing.
 //   kTooLarge         a commit in the archive does not fit into `memory_budget`.
 Result<RestoreReport> restore_backup(argument_internal::Text folder,
                                      argument_internal::Text destination,
                                      const RestoreOptions& options = {});
-// As restore_backup(), but with a `logger` it restores the most that it can where the backup is in
-// doubt or the log ends early, and tells the logger what may be missing.
+// As restore_backup(), which has no warnings for the `logger`.
 Result<RestoreReport> restore_backup_with_logger(argument_internal::Text folder,
                                                  argument_internal::Text destination,
                                                  const RestoreOptions& options,

@@ -540,7 +540,7 @@ typedef struct ashlar_backup_info {
 
 typedef struct ashlar_restore_options {
   uint64_t number;          // 0: the latest backup
-  uint64_t to_us;           // replay the archived WAL up to this Unix time; 0: do not replay
+  uint64_t to_us;           // replay the archived WAL up to this Unix time; 0: all of a named one
   const char* log_archive;  // NULL: the folder "log" in the backup folder
   size_t memory_budget;
 } ashlar_restore_options;

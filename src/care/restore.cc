@@ -29,10 +29,9 @@ namespace {
 // past, and no clock that was wrong for a while. They are read in half a minute.
 constexpr int64_t kProof = 10'000'000;
 
-constexpr char kShortLogWarning[] =
-    "the archived log may end before the time asked for, so the last commits up to that time may "
-    "be missing. If the original database is open or has crashed, close it, or open and close it "
-    "with its log archive, and restore again";
+constexpr char kShortArchive[] =
+    "the archived log may end before the time asked for. If the original database is open or has "
+    "crashed, close it, or open and close it with its log archive, and restore again";
 
 // Visits the commits after the backup, in order, and returns the first error.
 using ReadLog = std::function<Status(const VisitCommit& visit)>;
@@ -102,9 +101,11 @@ class Replayer {
     return engine_.flush();
   }
 
-  // Whether run() saw a commit after the moment. Nothing else proves that no earlier one is
+  // Whether run() saw a commit at or after the moment. Nothing else proves that no earlier one is
   // missing: even a database that was closed may have been opened again.
   bool has_passed_moment() const { return has_passed_moment_; }
+  // If run() has failed at a gap or damage in the log: the time of the last commit before it, or 0.
+  std::optional<uint64_t> broken_after_us() const { return broken_after_us_; }
 
  private:
   // The last commit before the moment; 0 if there is none. The clock may have been ahead or behind
@@ -115,6 +116,7 @@ class Replayer {
     SequenceNumber last = 0;
     int64_t balance = 0;  // commits that are old enough, less those that are too young
     int64_t best = 0;
+    uint64_t last_us = 0;
     const Status replayed =
         log_([&](SequenceNumber sequence, std::string_view operations, auto) -> Status {
           if (operations.empty()) return {};
@@ -125,12 +127,14 @@ class Replayer {
           if (balance <= best) return {};
           best = balance;
           last = sequence;
+          last_us = first.timestamp_us;
           return {};
         });
-    has_passed_moment_ = balance < best;
+    has_passed_moment_ = balance < best || last_us == to_us_;
     // What is missing or damaged behind the moment is in nobody's way.
-    if (!has_passed_moment_) ASHLAR_TRY(replayed);
-    return last;
+    if (has_passed_moment_ || replayed.ok()) return last;
+    if (replayed.is(StatusCode::kCorruption)) broken_after_us_ = last_us;
+    return replayed;
   }
 
   // One commit as one commit.
@@ -192,6 +196,7 @@ class Replayer {
   RestoreReport& report_;
   std::optional<ValueSalvage> values_;
   bool has_passed_moment_ = false;
+  std::optional<uint64_t> broken_after_us_;
 };
 
 // Whether the archived log goes on behind the backup.
@@ -233,15 +238,19 @@ Status verify(const Engine& engine, const BackupProgress& progress) {
   return Status::corruption("the restored database does not verify: " + findings.problems.front());
 }
 
-// Adds to the choice's warnings. Unless it `accepts_less`, a log that ends early is an error.
 Result<RestoreReport> restore_chosen(Env& env, const std::string& from,
                                      std::string_view destination, const RestoreOptions& options,
-                                     const BackupProgress& progress, bool accepts_less,
-                                     RestoreChoice* choice) {
-  const uint64_t number = choice->number;
-  const BackupIndex& index = choice->index;
-  const std::optional<BackupReach>& chain = choice->chain;
-  std::string warning = choice->short_chain_warning;
+                                     const BackupProgress& progress, const RestoreChoice& choice,
+                                     const SpellAdvice& spell) {
+  const uint64_t number = choice.number;
+  const BackupIndex& index = choice.index;
+  const std::optional<BackupReach>& chain = choice.chain;
+  const uint64_t to_us = options.to_us.value_or(UINT64_MAX);
+  const auto refusal = [&](StatusCode code, std::string_view cause, uint64_t end_us) {
+    return Status(
+        code, std::string(cause) + ". To restore what there is, " +
+                  spell({number, end_us > index.taken_us ? std::optional(end_us) : std::nullopt}));
+  };
   RestoreReport report;
   report.backup = index.info(number);
   report.reached_us = index.taken_us;
@@ -263,31 +272,27 @@ Result<RestoreReport> restore_chosen(Env& env, const std::string& from,
   {
     ASHLAR_TRY_ASSIGN(const auto engine, Engine::open(made->path(), opening));
     if (chain) {
-      const uint64_t to_us = options.to_us.value_or(UINT64_MAX);
       Replayer replayer(engine.get(), followed_log(env, from, *chain, to_us, progress),
                         std::nullopt, to_us, &report);
       ASHLAR_TRY(replayer.run());
-      if (replayer.has_passed_moment()) warning.clear();
+      if (!replayer.has_passed_moment() && !choice.shortfall.empty())
+        return refusal(StatusCode::kInvalidArgument, choice.shortfall, chain->until_us);
     } else if (options.to_us) {
       ASHLAR_TRY_ASSIGN(ReadLog log,
                         archived_log(env, archive, index, engine->statistics().sequence));
-      Replayer replayer(engine.get(), std::move(log), archive, *options.to_us, &report);
-      ASHLAR_TRY(replayer.run());
-      if (!replayer.has_passed_moment() &&
-          std::max(index.taken_us, report.reached_us) < *options.to_us)
-        warning = kShortLogWarning;
-    }
-    const bool asks_for_all = options.to_us ? options.to_us == UINT64_MAX : options.number != 0;
-    if (!warning.empty() && !accepts_less && !asks_for_all) {
-      const uint64_t end_us = chain ? chain->until_us : std::max(index.taken_us, report.reached_us);
-      return Status::invalid_argument(warning + ". To restore what there is, give the time " +
-                                      utc_text(end_us, 6));
+      Replayer replayer(engine.get(), std::move(log), archive, to_us, &report);
+      const Status replayed = replayer.run();
+      if (const auto end_us = replayer.broken_after_us())
+        return refusal(replayed.code(), replayed.message(), *end_us);
+      ASHLAR_TRY(replayed);
+      const uint64_t end_us = std::max(index.taken_us, report.reached_us);
+      if (!replayer.has_passed_moment() && end_us < to_us && to_us != UINT64_MAX)
+        return refusal(StatusCode::kInvalidArgument, kShortArchive, end_us);
     }
     ASHLAR_TRY(verify(*engine, progress));
     ASHLAR_TRY(engine->become_another_database());
   }
   ASHLAR_TRY(made->publish());
-  if (!warning.empty()) choice->warnings.push_back(warning);
   return report;
 }
 
@@ -296,45 +301,46 @@ Result<RestoreReport> restore_chosen(Env& env, const std::string& from,
 Result<RestoreReport> restore_backup(argument_internal::Text folder,
                                      argument_internal::Text destination,
                                      const RestoreOptions& options) {
-  return restore_backup_with_logger(folder, destination, options, {});
+  const auto spell = [](const RestoreAdvice& advice) {
+    const std::string text = "give the number " + std::to_string(advice.number);
+    if (!advice.to_us) return text + " alone";
+    if (advice.to_us == UINT64_MAX) return text;
+    return text + " and the time " + utc_text(*advice.to_us, 6);
+  };
+  return restore_backup_with_progress(folder, destination, options, spell,
+                                      [](uint64_t, uint64_t) { return true; });
 }
 
 Result<RestoreReport> restore_backup_with_logger(argument_internal::Text folder,
                                                  argument_internal::Text destination,
                                                  const RestoreOptions& options,
-                                                 const Logger& logger) {
-  return restore_backup_with_progress(folder, destination, options, logger,
-                                      [](uint64_t, uint64_t) { return true; });
+                                                 const Logger& /*logger*/) {
+  return restore_backup(folder, destination, options);
 }
 
-Result<RestoreReport> restore_backup_with_progress(
-    std::string_view folder, std::string_view destination, const RestoreOptions& options,
-    const Logger& logger, const BackupProgress& progress, std::optional<uint64_t> database_id) {
+Result<RestoreReport> restore_backup_with_progress(std::string_view folder,
+                                                   std::string_view destination,
+                                                   RestoreOptions options, const SpellAdvice& spell,
+                                                   const BackupProgress& progress,
+                                                   std::optional<uint64_t> database_id) {
   Env& env = options.env != nullptr ? *options.env : *real_env();
   ASHLAR_TRY(check_folder_path(destination, &env));
-  if (!options.log_archive.empty() && !options.to_us) {
-    return Status::invalid_argument(
-        "the log archive is replayed only up to a time; give one, or leave the archive out");
-  }
+  if (!options.log_archive.empty() && !options.to_us) options.to_us = UINT64_MAX;
   const std::string from(folder);
+  bool is_advised = false;
+  const SpellAdvice advise = [&](const RestoreAdvice& advice) {
+    is_advised = true;
+    return spell(advice);
+  };
   const auto restore = [&]() -> Result<RestoreReport> {
-    ASHLAR_TRY_ASSIGN(RestoreChoice choice, choose_restore(env, from, options, database_id));
-    if (!logger && !choice.doubt.empty()) {
-      return Status::invalid_argument(
-          choice.doubt + "; give the number of the backup to restore, such as that of " +
-          backup_name(choice.number));
-    }
+    ASHLAR_TRY_ASSIGN(const RestoreChoice choice,
+                      choose_restore(env, from, options, database_id, advise));
     database_id = choice.index.database_id;
-    ASHLAR_TRY_ASSIGN(
-        const RestoreReport report,
-        restore_chosen(env, from, destination, options, progress, logger != nullptr, &choice));
-    for (const std::string& warning : choice.warnings) {
-      if (logger) logger(LogLevel::kWarning, warning);
-    }
-    return report;
+    return restore_chosen(env, from, destination, options, progress, choice, advise);
   };
   Result<RestoreReport> report = restore();
-  if (!report.status().is(StatusCode::kCorruption) || options.number != 0) return report;
+  if (!report.status().is(StatusCode::kCorruption) || options.number != 0 || is_advised)
+    return report;
   const std::string advice = advise_sound_backup(env, from, options, database_id);
   if (advice.empty()) return report;
   return Status::corruption(std::string(report.status().message()) + "; " + advice);

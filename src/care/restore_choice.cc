@@ -1,9 +1,11 @@
 #include "care/restore_choice.h"
 
 #include <algorithm>
+#include <charconv>
 #include <map>
 #include <ranges>
 #include <utility>
+#include <vector>
 
 #include "base/operation.h"
 #include "base/try.h"
@@ -71,37 +73,53 @@ Result<NewestCommit> newest_followed_commit(Env& env, const CommitLog& log, uint
   return newest;
 }
 
-// A commit that only base backups have counts from the time of the first of them.
-Result<uint64_t> choose_database(Env& env, const std::string& folder, uint64_t to_us,
-                                 std::span<const BaseBackup> bases, RestoreChoice* choice) {
+// The only database that is not empty; if all are, that of the last backup. A commit that only base
+// backups have counts from the time of the first of them.
+Result<uint64_t> choose_database(Env& env, const std::string& folder, const RestoreOptions& options,
+                                 std::span<const BaseBackup> bases, const SpellAdvice& spell) {
   std::map<uint64_t, NewestCommit> databases;
+  std::map<uint64_t, const BaseBackup*> last_bases;
   for (const BaseBackup& base : bases) {
     if (!databases.contains(base.database_id)) {
       const CommitLog log(env, folder, base.database_id);
-      ASHLAR_TRY_ASSIGN(databases[base.database_id], newest_followed_commit(env, log, to_us));
+      ASHLAR_TRY_ASSIGN(databases[base.database_id],
+                        newest_followed_commit(env, log, options.to_us.value_or(UINT64_MAX)));
     }
     NewestCommit& newest = databases[base.database_id];
     if (base.taken_us > newest.time_us && base.position.sequence != newest.sequence) {
       newest = {base.taken_us, base.position.sequence};
     }
+    last_bases[base.database_id] = &base;
   }
-  uint64_t chosen = bases.front().database_id;
-  for (const BaseBackup& base : bases) {
-    if (databases[base.database_id].time_us >= databases[chosen].time_us) chosen = base.database_id;
+  std::erase_if(databases, [](const auto& database) { return database.second.time_us == 0; });
+  if (databases.empty()) return bases.back().database_id;
+  if (databases.size() == 1) return databases.begin()->first;
+  std::string message = folder + " has backups of several databases; choose one:";
+  std::vector<std::pair<uint64_t, NewestCommit>> by_age(databases.begin(), databases.end());
+  std::ranges::sort(by_age, {}, [](const auto& database) { return database.second.time_us; });
+  for (const auto& [id, newest] : by_age) {
+    RestoreAdvice advice{last_bases[id]->number, options.to_us, id};
+    if (!advice.to_us && newest.time_us > last_bases[id]->taken_us) advice.to_us = newest.time_us;
+    message += "\n  " + database_name(id) + ", last in backup " + backup_name(advice.number) +
+               ", up to commit " + std::to_string(newest.sequence) + " of " +
+               utc_text(newest.time_us) + ": " + spell(advice);
   }
-  const auto described = [&](uint64_t id) {
-    const uint64_t time_us = databases[id].time_us;
-    return database_name(id) + (time_us == 0 ? " (empty)" : " (" + utc_text(time_us) + ")");
-  };
-  std::string others;
-  for (const uint64_t id : std::views::keys(databases)) {
-    if (id != chosen) others += (others.empty() ? "" : ", ") + described(id);
+  return Status::invalid_argument(message);
+}
+
+// Names a database that has commits after the chosen backup but no base backup; else empty.
+Result<std::string> describe_lost_base(Env& env, const std::string& folder, uint64_t to_us,
+                                       std::span<const BaseBackup> bases, uint64_t chosen_us) {
+  const auto entries = env.list(join_path(folder, kCommitsFolderName));
+  for (const DirectoryEntry& entry : entries.value_or(std::vector<DirectoryEntry>())) {
+    uint64_t id = 0;
+    std::from_chars(entry.name.data(), entry.name.data() + entry.name.size(), id, 16);
+    if (std::ranges::contains(bases, id, &BaseBackup::database_id)) continue;
+    const CommitLog log(env, folder, id);
+    ASHLAR_TRY_ASSIGN(const NewestCommit newest, newest_followed_commit(env, log, to_us));
+    if (newest.time_us > chosen_us) return log.path() + " has newer commits, but no base backup";
   }
-  choice->doubt = folder + " has backups of several databases";
-  choice->warnings.push_back(choice->doubt + ". The one with the newest commit was restored, " +
-                             described(chosen) +
-                             ". 'ashlar restore --database ID' chooses another: " + others);
-  return chosen;
+  return std::string();
 }
 
 // The chain of the chosen backup, or that of an older one if it comes closer to the time.
@@ -123,11 +141,9 @@ Status choose_chain(Env& env, const std::string& folder, const RestoreOptions& o
   }
   const bool has_gap =
       !best->gap.empty() || (survey.newest && survey.newest->until_us > best->until_us);
-  if (options.to_us ? best->until_us < to_us : has_gap) {
-    choice->short_chain_warning =
-        "the backup ends at " + utc_text(best->until_us) +
-        (options.to_us ? ", before the time asked for" : ", before a gap") +
-        "; any later commits are missing. 'ashlar backups' lists what can be restored";
+  if (to_us != UINT64_MAX ? best->until_us < to_us : has_gap) {
+    choice->shortfall = "the backup ends at " + utc_text(best->until_us) +
+                        (to_us != UINT64_MAX ? ", before the time asked for" : ", before a gap");
   }
   choice->chain = *best;
   choice->number = best->base.number;
@@ -168,36 +184,43 @@ std::string archive_of(const std::string& folder, const RestoreOptions& options)
 
 Result<RestoreChoice> choose_restore(Env& env, const std::string& folder,
                                      const RestoreOptions& options,
-                                     std::optional<uint64_t> database_id) {
-  RestoreChoice choice;
+                                     std::optional<uint64_t> database_id,
+                                     const SpellAdvice& spell) {
+  const uint64_t to_us = options.to_us.value_or(UINT64_MAX);
+  const bool is_open_choice = !database_id && options.number == 0;
   std::vector<uint64_t> unreadable;
-  if (!database_id && options.number == 0) {
-    const uint64_t to_us = options.to_us.value_or(UINT64_MAX);
-    ASHLAR_TRY_ASSIGN(auto bases, indexed_backups(env, folder, &unreadable));
+  std::vector<BaseBackup> bases;
+  if (is_open_choice) {
+    ASHLAR_TRY_ASSIGN(bases, indexed_backups(env, folder, &unreadable));
     std::erase_if(bases, [&](const BaseBackup& base) { return base.taken_us > to_us; });
     if (std::ranges::adjacent_find(bases, std::not_equal_to(), &BaseBackup::database_id) !=
         bases.end()) {
-      ASHLAR_TRY_ASSIGN(database_id, choose_database(env, folder, to_us, bases, &choice));
+      ASHLAR_TRY_ASSIGN(database_id, choose_database(env, folder, options, bases, spell));
     }
   }
+  RestoreChoice choice;
   uint64_t skipped = 0;
   ASHLAR_TRY(choose_base(env, folder, options, database_id, &choice, &skipped));
   if (uses_commit_files(env, folder, options, choice.index.database_id)) {
     ASHLAR_TRY(choose_chain(env, folder, options, &choice));
   }
-  if (skipped != 0 && !options.to_us && (!choice.chain || choice.chain->first_number == 0)) {
-    choice.doubt = backup_path(folder, skipped) + " is incomplete";
-    choice.warnings.push_back(choice.doubt + ", so the older " + backup_name(choice.number) +
-                              " was restored");
+  RestoreAdvice advice{choice.number, options.to_us};
+  const bool is_followed = choice.chain && choice.chain->first_number != 0;
+  if (choice.chain) advice.to_us = std::min(to_us, choice.chain->until_us);
+  std::string doubt;
+  if (is_open_choice) {
+    ASHLAR_TRY_ASSIGN(doubt, describe_lost_base(env, folder, to_us, bases, choice.index.taken_us));
   }
+  if (skipped != 0 && !options.to_us && !is_followed)
+    doubt = "the newer " + backup_path(folder, skipped) + " is incomplete";
   for (const uint64_t number : unreadable) {
     // An upload or a deletion in a bucket leaves a folder without an index.
     const std::string index = join_path(backup_path(folder, number), kBackupIndexName);
-    if (!env.is_name_taken(index) && choice.index.last_sequence != 0) continue;
-    choice.doubt = index + " cannot be read";
-    choice.warnings.push_back(choice.doubt + "; that backup may be of another database");
+    if (env.is_name_taken(index) || choice.index.last_sequence == 0)
+      doubt = index + " cannot be read, and may be of another database";
   }
-  return choice;
+  if (doubt.empty()) return choice;
+  return Status::invalid_argument(doubt + ". To restore what there is, " + spell(advice));
 }
 
 std::string advise_sound_backup(Env& env, const std::string& folder, const RestoreOptions& options,

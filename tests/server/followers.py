@@ -4,6 +4,7 @@ import itertools
 import json
 import os
 import pathlib
+import shlex
 import shutil
 import signal
 import subprocess
@@ -31,9 +32,19 @@ def listed(field, *folders):
 
 
 def restore(folder, destination, *options):
-    """Returns its warnings."""
+    """Returns its messages."""
     shutil.rmtree(destination, ignore_errors=True)
     return ashlar("restore", folder, destination, *options).stderr
+
+
+def restore_as_advised(folder, destination, *options):
+    """Runs the last command that a refusal gives. Returns the first outcome."""
+    shutil.rmtree(destination, ignore_errors=True)
+    done = ashlar("restore", folder, destination, *options, code=None)
+    if done.returncode == 2 and "run: ashlar " in done.stderr:
+        assert not os.path.exists(destination)
+        ashlar(*shlex.split(done.stderr.split("run: ashlar ")[-1]), code=None)
+    return done
 
 
 class Follower:

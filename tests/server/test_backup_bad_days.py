@@ -13,7 +13,7 @@ import time
 
 import pytest
 
-from followers import UPLOAD, ashlar, fill_disk, listed
+from followers import UPLOAD, ashlar, fill_disk, listed, restore_as_advised
 from replicas import ask, offset, repeating, wait_for_link
 from servers import wait_until
 
@@ -161,7 +161,7 @@ class Day:
         print(code, text)
         state = self.state_of(self.source)
         if not self.filler.exists():
-            assert code == 0 or self.is_offline
+            assert code == 0 or self.is_offline or (is_cut and "behind its primary" in text)
             self.in_folder = {state}
         else:
             self.in_folder = {state} if code == 0 and "warning" not in text else None
@@ -183,14 +183,13 @@ class Day:
         pytest.fail(f"{subfolder} lacks state {state} of database {database}")
 
     def restore(self, folder, *options):
-        """Returns the state, or None after a failure; and whether there was a warning."""
-        shutil.rmtree(self.scratch / "restored", ignore_errors=True)
-        done = ashlar("restore", folder, self.scratch / "restored", *options, code=None)
+        """Returns the state, or None after a failure; and whether it was refused at first."""
+        done = restore_as_advised(folder, self.scratch / "restored", *options)
         print("restore", *options, done.stdout, done.stderr)
-        if done.returncode != 0:
+        if not (self.scratch / "restored").exists():
             return None, True
         state = ashlar(self.scratch / "restored", "get", "state", code=None).stdout
-        return int(state or 0), "warning" in done.stderr
+        return int(state or 0), done.returncode != 0
 
     def restored_from_bucket(self, uploaded):
         return self.restore(uploaded.subfolder, "--backup", uploaded.base[0],

@@ -12,7 +12,7 @@ import time
 import pytest
 
 from admin_port import AdminPort
-from followers import UPLOAD, ashlar, fill_disk, listed, metrics_in, restore
+from followers import UPLOAD, ashlar, fill_disk, listed, metrics_in, restore, restore_as_advised
 from replicas import offset, send, wait_for_link
 from servers import free_port, run_to_exit, wait_until
 
@@ -45,6 +45,13 @@ def restored(folder, *options, key="n"):
     """The key's value after a restore, and the warnings."""
     warnings = restore(folder, "new", *options)
     return ashlar("new", "get", key, code=None).stdout.strip(), warnings
+
+
+def advised(folder, *options):
+    """The value of n after the command that the refusal of a restore gives, and that refusal."""
+    refused = restore_as_advised(folder, "new", *options)
+    assert refused.returncode == 2
+    return ashlar("new", "get", "n").stdout.strip(), refused.stderr
 
 
 def back_up(number, *options, folder="backups"):
@@ -219,7 +226,7 @@ def test_damage_does_not_hide_a_database_behind_an_empty_one(name):
     assert "000001" in ashlar("restore", "backups", "new", code=None).stderr
 
 
-def test_the_database_with_the_newest_commit_is_restored(follow):
+def test_of_several_databases_only_empty_ones_are_passed_over(follow):
     ashlar("db", "set", "n", 0)
     follower = follow("db", "--follow").catch_up()
     ashlar("db", "set", "n", 1)
@@ -230,9 +237,7 @@ def test_the_database_with_the_newest_commit_is_restored(follow):
     shell("mv db empty; mv volume db")
     follower.start().catch_up().stop()
     full, empty = (base["database"] for base in listed("number", "backups"))
-    value, warning = restored("backups")
-    assert value == "1" and re.search(f"restored, {full}.*--database.*{empty} .empty", warning)
-    assert restored("backups", "--to", "0s ago")[0] == "1"
+    assert restored("backups") == ("1", "")
     assert restored("backups", "--database", empty) == ("", "")
     assert restored("backups", "--database", full) == ("1", "")
     assert "16 hexadecimal" in ashlar("restore", "backups", "x", "--database", 2, code=2).stderr
@@ -240,11 +245,21 @@ def test_the_database_with_the_newest_commit_is_restored(follow):
 
     ashlar("empty", "set", "n", 2)
     ashlar("empty", "backup", "backups")
-    between = f"@{time.time():.3f}"
-    assert restored("backups")[0] == "2"
-    ashlar("db", "set", "n", 3)
-    follower.start().catch_up().stop()
-    assert [restored("backups", *to)[0] for to in ([], ["--to", between])] == ["3", "2"]
+    value, refusal = advised("backups")
+    assert value == "2"
+    assert f"--database {full}" in refusal and f"--database {empty}" in refusal
+
+
+def test_commits_without_their_base_are_not_passed_over(follow):
+    ashlar("old", "set", "n", 0)
+    ashlar("old", "backup", "backups")
+    ashlar("db", "set", "n", 1)
+    follower = follow("db", "--follow").catch_up()
+    ashlar("db", "set", "n", 2)
+    follower.catch_up().stop()
+    shell("rm -r backups/000002")
+    value, refusal = advised("backups")
+    assert value == "0" and "no base backup" in refusal
 
 
 @pytest.mark.parametrize("is_chained", [False, True])
@@ -261,11 +276,12 @@ def test_the_backup_of_a_replica_ends_with_its_knowledge(server, proxy, start_re
     time.sleep(1.1)
     assert client("SET", "n", 2) == "OK"
     moment = f"@{time.time() + 0.1:.3f}"
+    assert "behind its primary" in ashlar(replica.dir, "backup", "once", code=5).stderr
     follower.wait_for("behind its primary")
     assert listed("to_us", follower.folder)[-1]["to_us"] < (cut + 1.1) * 1e6
-    assert "behind its primary" in ashlar(replica.dir, "backup", "once", "--keep", 1).stderr
+    ashlar(replica.dir, "backup", "once", "--keep", 1, code=5)
     assert listed("number", "once")[0]["taken_us"] < (cut + 1.3) * 1e6
-    value, warning = restored(follower.folder, "--to", moment)
+    value, warning = advised(follower.folder, "--to", moment)
     assert value == "1" and "before the time asked for" in warning
     follower.stop()
     assert cut - 2 < metrics_in(pathlib.Path("metrics"))["timestamp_seconds"] < cut + 1.1
@@ -275,6 +291,7 @@ def test_the_backup_of_a_replica_ends_with_its_knowledge(server, proxy, start_re
     follower.start().catch_up()
     assert restored(follower.folder, "--to", moment) == ("2", "")
     assert len(listed("to_us", follower.folder)) == 1
+    ashlar(replica.dir, "backup", "once")
     assert replica.connect()("REPLICAOF", "NO", "ONE") == "OK"
     follower.catch_up()
 
@@ -356,15 +373,13 @@ def test_times_are_read_as_they_are_meant(server, follow, monkeypatch):
     monkeypatch.setenv("TZ", "UTC")
     assert restored("backups", "--to", plain) == ("1", "")
     monkeypatch.setenv("TZ", "IST-5:30")
-    value, warning = restored("backups", "--to", plain)
-    assert value == "1" and f"read as UTC. For local time write '{plain}+05:30'" in warning
-    assert "read as UTC" in ashlar("new", "expire", "n", "2200-01-01").stderr
+    refusal = ashlar("restore", "backups", "x", "--to", plain, code=2).stderr
+    assert f"For local time write '{plain}+05:30'" in refusal
     local = second.astimezone(datetime.timezone(datetime.timedelta(hours=-7)))
     for moment in local.isoformat(), logged, f"time={logged}":
         assert restored("backups", "--to", moment) == ("1", "")
-    early = ashlar("restore", "backups", "x", "--to", "10 minutes ago", code=1)
-    assert "old enough" in early.stderr
-    assert "For the past write '10m ago'" in restored("backups", "--to", "10m")[1]
+    for past in "10 minutes ago", "10m":
+        assert "old enough" in ashlar("restore", "backups", "x", "--to", past, code=1).stderr
 
 
 def open_to_others(folder):
@@ -385,6 +400,9 @@ def test_copies_are_as_private_as_the_database(follow, request):
     ashlar("db", "backup", "once")
     ashlar("db", "checkpoint", "checkpoint")
     ashlar("db", "repair", "repaired")
+    ashlar("db", "export", "export")
+    ashlar("db", "find", "--output", "found.csv")
+    assert {stat.S_IMODE(os.stat(name).st_mode) for name in ("export", "found.csv")} == {0o600}
     shell("cp -r --no-preserve=mode bucket/* downloaded; mkdir empty")
     ashlar("restore", "backups", "empty")
     restore("downloaded", "new")

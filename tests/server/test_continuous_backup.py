@@ -12,7 +12,7 @@ import time
 import pytest
 
 from admin_port import AdminPort
-from followers import UPLOAD, ashlar, listed, metrics_in, restore
+from followers import UPLOAD, ashlar, listed, metrics_in, restore, restore_as_advised
 from programs import run_program
 from replicas import digest, paused, point, repeating, send, write_mebibytes
 from servers import Ashlar, free_port, wait_until
@@ -80,7 +80,8 @@ def test_a_flush_of_all_types_is_undone(start_server, follow, tmp_path):
     assert restore(follower.folder, tmp_path / "new", "--to", f"@{moment}") == ""
     restored = start_server("--dir", tmp_path / "new").connect()
     assert restored.pipeline(reads) == expected
-    assert "before the time asked for" in restore(follower.folder, tmp_path / "late", "--to", "1h")
+    late = ashlar("restore", follower.folder, tmp_path / "late", "--to", "@4000000000", code=2)
+    assert "before the time asked for" in late.stderr
     assert re.search(r"\nrestorable from \S+ to \S+\nall good\n$",
                      ashlar("backups", follower.folder, "--verify").stdout)
     assert follower.stop() == 0
@@ -144,7 +145,8 @@ def test_a_replica_is_followed_through_a_full_sync(start_server, start_replica, 
         send(primary.connect(), *(("SET", f"{primary.port}:{key}", key) for key in range(50)))
         wait_until(lambda: digest(replica) == digest(primary))
         follower.catch_up()
-        restore(follower.folder, tmp_path / "new")
+        refusal = restore_as_advised(follower.folder, tmp_path / "new").stderr
+        assert ("several databases" in refusal) == (primary is second)
         assert digest_of(tmp_path / "new") == digest(primary)
     assert "the database was replaced" in follower.log.read_text()
 
@@ -182,7 +184,7 @@ def test_uploads_are_pruned_retried_and_never_erased_by_an_empty_database(server
     assert "another database" in ashlar(tmp_path / "empty", "backup", follower.folder, *once).stderr
     assert set(uploaded.rglob("*")) > set(files)
     moment = f"@{int(now)}"
-    restore(uploaded, tmp_path / "new", "--to", moment)
+    restore_as_advised(uploaded, tmp_path / "new", "--to", moment)
     assert digest_of(tmp_path / "new") == digest(server)
 
 

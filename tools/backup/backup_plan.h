@@ -21,6 +21,9 @@ struct BackupPlan {
   std::string metrics_file{};
 };
 
+// Waits until a replica's folder has heard from its primary. kBusy if it is behind, or cut off.
+Status await_primary(Env& env, const std::string& database);
+
 // If the plan repeats, these run until they are interrupted, and try again after most errors.
 
 // With `is_read_only` it writes nothing to the database's folder.

@@ -43,10 +43,10 @@ Status check_backup_folder(remote::Link& link, const std::string& folder) {
                   used));
 }
 
-// Warns of the shards in the reply to ASH.CLUSTER BACKUP whose new backup is not in the folder.
+// Fails for the shards in the reply to ASH.CLUSTER BACKUP whose new backup is not in the folder.
 // `earlier` has the folder's marks from before: nodes with folders of their own use equal numbers.
-void warn_of_missing_shards(Env& env, const std::string& folder, const MarkedCuts& earlier,
-                            const remote::Reply& shards, BackupLoop* loop) {
+Status require_all_shards(Env& env, const std::string& folder, const MarkedCuts& earlier,
+                          const remote::Reply& shards) {
   std::set<std::string> old_paths;
   for (const auto& [cut, backups] : earlier) {
     for (const auto& [slot, old] : backups) old_paths.insert(backup_path(old.path(), old.number));
@@ -63,10 +63,10 @@ void warn_of_missing_shards(Env& env, const std::string& folder, const MarkedCut
     if (old_paths.contains(path) || !env.is_name_taken(path))
       missing.push_back(fmt::format("{} on {}", written->text, node->text));
   }
-  if (missing.empty()) return;
-  loop->note(fmt::format(
-      "warning: {} lacks {} of the backup's {} shards, so an upload of it cannot be restored. Give "
-      "all nodes one shared --backup-dir, or also copy {}",
+  if (missing.empty()) return {};
+  return Status::invalid_argument(fmt::format(
+      "{} lacks {} of the backup's {} shards, so an upload of it could not be restored. Give all "
+      "nodes one shared --backup-dir, or leave out --after and also copy {}",
       folder, missing.size(), shards.items.size(), fmt::join(missing, ", ")));
 }
 
@@ -85,7 +85,7 @@ Status back_up_once(Env& env, const Target& cluster, const BackupPlan& plan, Bac
   ASHLAR_TRY_ASSIGN(const remote::Reply shards,
                     link->call(remote::long_write(backup_request(plan))));
   if (!plan.after.empty() && !plan.folder.empty())
-    warn_of_missing_shards(env, plan.folder, earlier, shards, loop);
+    ASHLAR_TRY(require_all_shards(env, plan.folder, earlier, shards));
   loop->note_any_change();
   loop->note_progress(begun_us);
   JsonObject json;

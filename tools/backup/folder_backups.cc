@@ -34,6 +34,14 @@ constexpr int kLastPasses = 10;
 constexpr std::chrono::seconds kLongestShippingDelay{2};
 constexpr uint64_t kReportedReplicaLagUs = 5'000'000;
 
+Status check_replica(Env& env, const std::string& database) {
+  const std::optional<ReplicaProgress> replica = ReplicaProgress::read(env, database);
+  if (!replica || replica->time_us + kReportedReplicaLagUs > env.wall_clock_us()) return {};
+  return Status::busy(database +
+                      " is a replica's folder, and is behind its primary, so the backup lacks the "
+                      "later writes; restore the link, or back up the primary");
+}
+
 // The main thread takes, checks and prunes the backups, while another ships commits.
 class FolderBackups {
  public:
@@ -102,7 +110,7 @@ class FolderBackups {
       return Status::io_error(plan_.folder + " was removed or emptied while it was in use");
     }
     check([] { return !interrupted(); });
-    loop_.report("replication", check_replica());
+    loop_.report("replication", check_replica(env_, database_));
     UniqueLock lock(mutex_);
     if (!has_base_) return plan_.follows || is_damaged_;
     const uint64_t newest_file = shipper_.newest().number;
@@ -118,14 +126,6 @@ class FolderBackups {
     const Locked lock(mutex_);
     shipper_.end_chain();
     has_base_ = false;
-  }
-
-  Status check_replica() const {
-    const std::optional<ReplicaProgress> replica = ReplicaProgress::read(env_, database_);
-    if (!replica || replica->time_us + kReportedReplicaLagUs > env_.wall_clock_us()) return {};
-    return Status::busy(database_ +
-                        " is a replica's folder, and is behind its primary; the backup " +
-                        "ends where the replica's data does");
   }
 
   // Returns the pause before the next pass.
@@ -165,11 +165,7 @@ class FolderBackups {
       made = add_base_beside_writer();
       pruned = prune(made.ok());
     }
-    if (!plan_.repeats()) {
-      if (const Status lag = check_replica(); !lag.ok())
-        loop_.note(fmt::format("warning: {}", lag.message()));
-      return made.ok() ? pruned.status() : made;
-    }
+    if (!plan_.repeats()) return made.ok() ? pruned.status() : made;
     loop_.report("pruning", pruned.status());
     return made;
   }
@@ -275,6 +271,19 @@ Status request_retention(Env& env, const std::string& database, bool is_read_onl
 }
 
 }  // namespace
+
+Status await_primary(Env& env, const std::string& database) {
+  constexpr std::chrono::milliseconds kPoll{50};
+  const auto heard_us = [&] {
+    return ReplicaProgress::read(env, database).transform([](auto known) { return known.time_us; });
+  };
+  const std::optional<uint64_t> first_us = heard_us();
+  for (; first_us && heard_us() == first_us; std::this_thread::sleep_for(kPoll)) {
+    if (interrupted()) return interrupted_error();
+    ASHLAR_TRY(check_replica(env, database));
+  }
+  return check_replica(env, database);
+}
 
 Status back_up_folder(Env& env, const std::string& database, bool is_read_only,
                       const BackupPlan& plan, const Output& out) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <charconv>
 #include <chrono>
+#include <functional>
 #include <thread>
 
 #include "api/lock_wait.h"
@@ -24,6 +25,7 @@
 #include "tools/format/units.h"
 #include "tools/input/interrupt.h"
 #include "tools/input/moments.h"
+#include "tools/input/words.h"
 #include "tools/output/progress_bar.h"
 #include "version/file_names.h"
 
@@ -123,7 +125,7 @@ Outcome planned_backup(Session& session, const Arguments& arguments) {
   return true;
 }
 
-Outcome backup(Session& session, const Arguments& arguments) {
+Outcome take_backup(Session& session, const Arguments& arguments) {
   if (arguments.size() == 0 && !session.is_remote()) {
     return Status::invalid_argument("backup: too few arguments\nusage: " +
                                     usage_of(*find_command("backup")));
@@ -142,6 +144,15 @@ Outcome backup(Session& session, const Arguments& arguments) {
   }));
   session.out().result(line_of_new(made), json_of(made, true));
   return true;
+}
+
+// The backup of a replica that is behind is kept, since it may be the only copy that is left.
+Outcome backup(Session& session, const Arguments& arguments) {
+  const bool repeats = arguments.has("--follow") || arguments.has("--every");
+  const Status lag =
+      repeats || session.is_remote() ? Status() : await_primary(env_of(session), session.path());
+  ASHLAR_TRY(take_backup(session, arguments).status());
+  return lag.ok() ? Outcome(true) : lag;
 }
 
 Outcome print_problems(const Output& out, const std::vector<std::string>& problems) {
@@ -238,19 +249,13 @@ Outcome backups(Session& session, const Arguments& arguments) {
   return print_problems(out, *problems);
 }
 
-Result<uint64_t> restore_time_us(const Output& out, std::string_view text) {
+Result<uint64_t> restore_time_us(std::string_view text) {
   const auto now = std::chrono::system_clock::now();
-  std::string warning;
-  ASHLAR_TRY_ASSIGN(const auto moment, parse_moment(text, now, &warning));
+  ASHLAR_TRY_ASSIGN(auto moment, parse_moment(text, now));
+  if (is_duration(text)) moment = now - (moment - now);
   const auto us =
       std::chrono::duration_cast<std::chrono::microseconds>(moment.time_since_epoch()).count();
   if (us < 0) return Status::invalid_argument("--to lies before 1970");
-  if (is_duration(text) && moment > now) {
-    warning = fmt::format(
-        "--to {} counts from now, and means {}. For the past write '{}'", text, utc_text(us),
-        parse_count(text).ok() ? fmt::format("@{}", text) : fmt::format("{} ago", text));
-  }
-  if (!warning.empty()) out.note("warning: " + warning);
   return static_cast<uint64_t>(us);
 }
 
@@ -264,6 +269,24 @@ Result<std::optional<uint64_t>> database_option(const Arguments& arguments) {
       "--database takes the 16 hexadecimal digits that 'ashlar backups' shows, not '{}'", text));
 }
 
+// As a POSIX shell and ours both read it.
+std::string path_word(std::string_view path) {
+  if (path.find_first_of(" \t\"$&()*;<>?[\\`{|") == path.npos) return quote_word(path);
+  return path.contains('\'') ? quote_word(path) : fmt::format("'{}'", path);
+}
+
+std::string restore_command(const Arguments& arguments, const RestoreAdvice& advice) {
+  std::string command =
+      fmt::format("run: ashlar restore {} {}", path_word(arguments[0]), path_word(arguments[1]));
+  command += advice.database_id ? " --database " + database_name(*advice.database_id)
+                                : fmt::format(" --backup {}", advice.number);
+  if (!advice.to_us) return command;
+  if (arguments.has("--archive"))
+    command += " --archive " + path_word(arguments.value("--archive"));
+  const bool has_time = advice.database_id ? arguments.has("--to") : advice.to_us != UINT64_MAX;
+  return has_time ? command + " --to " + utc_text(*advice.to_us, 6) : command;
+}
+
 Outcome restore(Session& session, const Arguments& arguments) {
   RestoreOptions options;
   options.env = session.options().env;
@@ -271,22 +294,20 @@ Outcome restore(Session& session, const Arguments& arguments) {
   options.log_archive = std::string(arguments.value("--archive"));
   ASHLAR_TRY_ASSIGN(options.number, arguments.count("--backup", 0));
   if (arguments.has("--to")) {
-    ASHLAR_TRY_ASSIGN(options.to_us, restore_time_us(session.out(), arguments.value("--to")));
+    ASHLAR_TRY_ASSIGN(options.to_us, restore_time_us(arguments.value("--to")));
   }
   ASHLAR_TRY_ASSIGN(const std::optional<uint64_t> database, database_option(arguments));
   std::optional<ProgressBar> bar(std::in_place, stderr, "restore", "steps");
-  const Logger warn = [&](LogLevel, std::string_view message) {
-    bar.reset();
-    session.out().note(fmt::format("warning: {}", message));
-  };
   uint64_t steps = 0;
   const auto progress = [&](uint64_t done, uint64_t total) {
-    if (bar) bar->update(done, total, ++steps);
+    bar->update(done, total, ++steps);
     return !interrupted();
   };
   ASHLAR_TRY_ASSIGN(
       const RestoreReport report,
-      restore_backup_with_progress(arguments[0], arguments[1], options, warn, progress, database));
+      restore_backup_with_progress(arguments[0], arguments[1], options,
+                                   std::bind_front(restore_command, std::cref(arguments)), progress,
+                                   database));
   bar.reset();
   JsonObject json;
   json.raw("backup", json_of(report.backup, false));
@@ -380,13 +401,15 @@ std::vector<Command> backup_commands() {
            "forward by the commits of backup --follow, or the archived log (--log-archive).\n"
            "Without --to and --backup, all commits of backup --follow are replayed.\n"
            "TIME is 2030-01-31T12:00:00Z, '2030-01-31 14:00:00+02:00', @SECONDS or\n"
-           "'10 minutes ago'; without Z or an offset it is in UTC.",
+           "10m, which means ten minutes ago. If commits may be missing, it restores nothing,\n"
+           "and prints the command that restores what there is.",
        .minimum_words = 2,
        .maximum_words = 2,
        .options = {{"--backup", "N", "that backup instead of the latest"},
                    {"--to", "TIME", "the last state that is not younger"},
-                   {"--database", "ID", "of several, that one instead of the one written last"},
-                   {"--archive", "FOLDER", "where the log was archived; FOLDER/log unless given"}},
+                   {"--database", "ID", "which one, if the folder has backups of several"},
+                   {"--archive", "FOLDER",
+                    "replay this archived log; with --to, FOLDER/log unless given"}},
        .access = Access::kNone,
        .run = restore},
       {.name = "repair",

@@ -36,10 +36,8 @@ Outcome persist(Session& session, const Arguments& arguments) {
 }
 
 Outcome expire(Session& session, const Arguments& arguments) {
-  std::string warning;
   ASHLAR_TRY_ASSIGN(const auto moment,
-                    parse_moment(arguments[1], std::chrono::system_clock::now(), &warning));
-  if (!warning.empty()) session.out().note("warning: " + warning);
+                    parse_moment(arguments[1], std::chrono::system_clock::now()));
   ASHLAR_TRY(named(session.db().expire(arguments[0], moment), arguments[0]));
   if (session.out().json()) session.out().line("{\"ok\": true}");
   return true;
@@ -71,8 +69,8 @@ std::vector<Command> lifetime_commands() {
        .group = kGroup,
        .synopsis = "KEY WHEN",
        .summary = "Let a key disappear at a moment.",
-       .details = "WHEN is a time from now (90s, 10m, 7d), a date in UTC (2030-01-31 or\n"
-                  "2030-01-31T12:00:00Z), or @SECONDS since 1970. A moment in the past deletes.",
+       .details = "WHEN is a time from now (90s, 10m, 7d), a time with a zone\n"
+                  "(2030-01-31T12:00:00Z), or @SECONDS since 1970. A moment in the past deletes.",
        .minimum_words = 2,
        .maximum_words = 2,
        .access = Access::kWrite,

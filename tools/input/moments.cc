@@ -18,6 +18,7 @@ using Moment = std::chrono::system_clock::time_point;
 // The system's clock counts nanoseconds in 64 bits, from 1970 to 2262.
 constexpr int kFirstYear = 1970;
 constexpr int kLastYear = 2261;
+constexpr uint64_t kLeastUnixSeconds = 1'000'000'000;  // 2001, or a duration of 31 years
 
 Status no_moment(std::string_view text) {
   return Status::invalid_argument(
@@ -26,20 +27,20 @@ Status no_moment(std::string_view text) {
                   text));
 }
 
-std::string zone_warning(std::string_view text, bool has_time, Moment moment) {
+Status require_utc_as_local_time(std::string_view text, bool has_time, Moment moment) {
   const std::time_t seconds = std::chrono::system_clock::to_time_t(moment);
   std::tm local{};
   tzset();
   if (localtime_r(&seconds, &local) == nullptr || local.tm_gmtoff == 0) return {};
   const auto minutes = std::abs(local.tm_gmtoff) / 60;
   const std::string whole = fmt::format("{}{}", text, has_time ? "" : "T00:00:00");
-  return fmt::format("'{}' was read as UTC. For local time write '{}{}{:02}:{:02}', for UTC '{}Z'",
-                     text, whole, local.tm_gmtoff < 0 ? '-' : '+', minutes / 60, minutes % 60,
-                     whole);
+  return Status::invalid_argument(
+      fmt::format("'{}' has no time zone. For local time write '{}{}{:02}:{:02}', for UTC '{}Z'",
+                  text, whole, local.tm_gmtoff < 0 ? '-' : '+', minutes / 60, minutes % 60, whole));
 }
 
 // Nullopt if it does not look like a date. The server's log puts "time=" before its times.
-Result<std::optional<Moment>> parse_date(std::string_view text, std::string* warning) {
+Result<std::optional<Moment>> parse_date(std::string_view text) {
   using namespace std::chrono;
   static const RE2 kDate(
       R"((?:time=)?(\d{4})-(\d\d)-(\d\d)(?:[Tt ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?)?)"
@@ -67,9 +68,8 @@ Result<std::optional<Moment>> parse_date(std::string_view text, std::string* war
   const Moment moment = sys_days(date) + hours(number(hour)) + minutes(number(minute)) +
                         seconds(number(second)) + nanoseconds(number(fraction)) +
                         (sign == "-" ? offset : -offset);
-  if (warning != nullptr && utc.empty() && sign.empty()) {
-    *warning = zone_warning(text, !hour.empty(), moment);
-  }
+  if (utc.empty() && sign.empty())
+    ASHLAR_TRY(require_utc_as_local_time(text, !hour.empty(), moment));
   return std::optional(moment);
 }
 
@@ -83,8 +83,8 @@ std::string with_short_units(std::string_view text) {
 
 }  // namespace
 
-Result<Moment> parse_moment(std::string_view text, Moment now, std::string* warning) {
-  ASHLAR_TRY_ASSIGN(const std::optional<Moment> date, parse_date(text, warning));
+Result<Moment> parse_moment(std::string_view text, Moment now) {
+  ASHLAR_TRY_ASSIGN(const std::optional<Moment> date, parse_date(text));
   if (date) return *date;
   constexpr std::string_view kAgo = " ago";
   const bool is_past = text.ends_with(kAgo);
@@ -92,6 +92,10 @@ Result<Moment> parse_moment(std::string_view text, Moment now, std::string* warn
   const std::string duration = is_past ? with_short_units(text.substr(0, text.size() - kAgo.size()))
                                        : std::string(text.substr(is_since_1970 ? 1 : 0));
   if (!is_duration(duration) || (is_past && parse_count(duration).ok())) return no_moment(text);
+  if (parse_count(text).value_or(0) >= kLeastUnixSeconds) {
+    return Status::invalid_argument(
+        fmt::format("{0} looks like seconds since 1970; write @{0}, or {0}s for a duration", text));
+  }
   ASHLAR_TRY_ASSIGN(const std::chrono::milliseconds time, parse_duration(duration));
   // A duration is rounded to milliseconds, which could move the moment past a commit.
   static const RE2 kUnixTime(R"(@(\d{1,10})\.(\d{1,9})\d*)");

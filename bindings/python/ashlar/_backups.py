@@ -21,7 +21,7 @@ def restore_backup(folder: Path, destination: Path, *, number: int | None = None
     """Make a new database of the latest backup, or of backup `number`.
 
     With `until`, the archived write-ahead log is replayed up to that time. If the log ends
-    earlier, InvalidArgumentError names the time at which it does.
+    earlier, InvalidArgumentError names the time at which it does. `log_archive` alone replays all.
     """
     if not isinstance(until, datetime | None):
         raise TypeError(f"until must be a datetime, not {type(until).__name__}")

@@ -155,8 +155,8 @@ def test_a_restore_that_may_lack_commits_is_refused(tmp_path):
     with ashlar.open(tmp_path / "db", log_archive=tmp_path / "log") as db:
         db.backup(tmp_path / "backups")
         db["b"] = 1
-    with pytest.raises(ashlar.InvalidArgumentError, match="only up to a time"):
-        restore(log_archive=tmp_path / "log")
+    ashlar.restore_backup(tmp_path / "backups", tmp_path / "all", log_archive=tmp_path / "log")
+    assert ashlar.open(tmp_path / "all").keys() == ["b"]
     with pytest.raises(ashlar.InvalidArgumentError, match="may end before") as caught:
         restore(until=datetime.now(), log_archive=tmp_path / "log")
     assert not list(tmp_path.glob("copy*"))
@@ -170,7 +170,7 @@ def test_a_restore_among_several_databases_needs_a_number(tmp_path):
         with ashlar.open(tmp_path / name) as db:
             db[name] = 1
             db.backup(tmp_path / "backups")
-    with pytest.raises(ashlar.InvalidArgumentError, match="several databases; give the number"):
+    with pytest.raises(ashlar.InvalidArgumentError, match="(?s)several databases.*the number 1"):
         ashlar.restore_backup(tmp_path / "backups", tmp_path / "copy")
     ashlar.restore_backup(tmp_path / "backups", tmp_path / "copy", number=1)
     assert ashlar.open(tmp_path / "copy").keys() == ["a"]
