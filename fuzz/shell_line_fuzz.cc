@@ -34,14 +34,11 @@ void check_call(std::string_view text) {
   ASHLAR_CHECK(statement->length > 0 && statement->length <= text.size());
   ASHLAR_CHECK(tools::bracket_balance(text.substr(0, statement->length)) == 0);
   check_expression(statement->value);
-  for (const std::string& warning : statement->warnings) ASHLAR_CHECK(tools::is_printable(warning));
 }
 
 void check_words(std::string_view text) {
-  std::vector<std::string> warnings;
-  static_cast<void>(tools::split_words(text, &warnings));
-  warnings.push_back(tools::backslash_warning(text));
-  for (const std::string& warning : warnings) ASHLAR_CHECK(tools::is_printable(warning));
+  static_cast<void>(tools::split_words(text));
+  ASHLAR_CHECK(tools::is_printable(tools::check_backslashes(text).message()));
   ASHLAR_CHECK(tools::decode_argument(tools::encode_argument(text)) == text);
   ASHLAR_CHECK(tools::split_words(tools::quote_word(text)).value() ==
                std::vector<std::string>{std::string(text)});
@@ -49,8 +46,7 @@ void check_words(std::string_view text) {
 
 void check_moment(std::string_view text) {
   const std::chrono::sys_days now = std::chrono::year(2030) / 1 / 31;
-  std::string warning;
-  const auto moment = tools::parse_moment(text, now, &warning);
+  const auto moment = tools::parse_moment(text, now);
   ASHLAR_CHECK(moment.ok() || moment.status().is(StatusCode::kInvalidArgument));
   ASHLAR_CHECK(!moment.ok() || !text.ends_with("ago") || *moment <= now);
 }

@@ -115,7 +115,12 @@ Status choose_server(const CLI::App& app, Typed typed, CommandLine* line) {
     }
     return {};
   }
-  for (const char* const name : {"--memory", "--durability", "--compression", "--log-archive"}) {
+  if (app.count("--log-archive") > 0) {
+    return Status::invalid_argument(
+        "--log-archive has no effect on a server's URL; leave it out, and run 'ashlar FOLDER "
+        "backup BACKUPS --follow' on the server's host");
+  }
+  for (const char* const name : {"--memory", "--durability", "--compression"}) {
     if (app.count(name) > 0) fmt::print(stderr, "note: {} has no effect on a server\n", name);
   }
   TargetOptions& options = typed.server;

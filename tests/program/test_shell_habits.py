@@ -194,7 +194,7 @@ def test_a_windows_path_is_stored_as_typed(ashlar, path):
     assert ashlar("get", ashlar("keys", path).out.strip()).out == path + "\n"
 
 
-@pytest.mark.parametrize("typed, stored, warns", [
+@pytest.mark.parametrize("typed, stored, is_doubtful", [
     (r"bin\x64", b"bind", True),
     (r"C:\x86", b"C:\x86", True),
     (r"D:\x11", b"D:\x11", True),
@@ -210,16 +210,27 @@ def test_a_windows_path_is_stored_as_typed(ashlar, path):
     (r"caf\xc3\xa9s", "cafés".encode(), False),
     (r"a\d", b"a\\d", False),
 ])
-def test_other_escapes_keep_their_meaning_and_doubtful_ones_warn(ashlar, typed, stored, warns):
-    assert ("warning" in ashlar("set", "k", typed).err) == warns
-    assert ashlar("get", "k", "--raw").stdout == stored
-    done = ashlar(stdin=f"set j {typed}\nget j --raw\n")
-    assert (done.stdout, "warning" in done.err) == (stored, warns)
+def test_other_escapes_keep_their_meaning_or_are_refused(ashlar, typed, stored, is_doubtful):
+    if is_doubtful:
+        ashlar(stdin=f"set j {typed}\n", code=2)
+        refusal = ashlar("set", "k", typed, code=2).err
+        assert not (ashlar.folder / "db").exists()
+        literal, as_bytes = refusal.split("'")[-4::2]
+        ashlar("set", "k", literal)
+        assert ashlar("get", "k").out == typed + "\n"
+        typed = as_bytes
+    ashlar("set", typed, typed)
+    assert ashlar("get", ashlar("keys", typed).out.strip(), "--raw").stdout == stored
+    assert ashlar(stdin=f"set j {typed}\nget j --raw\n").stdout == stored
 
 
-def test_a_path_that_python_would_change_gets_a_warning(ashlar):
-    assert 'r"C:\\new\\table" keeps' in ashlar(r'db.set("k", "C:\new\table")').err
-    assert ashlar("get", "k").out == "C:\new\table\n"
+def test_a_path_that_python_would_change_is_refused(ashlar):
+    assert 'r"C:\\new\\table" keeps' in ashlar(r'db.set("k", "C:\new\table")', code=2).err
+
+
+def test_an_address_does_not_become_a_folder(ashlar):
+    assert "redis://" in ashlar.run("127.0.0.1:6479", "set", "a", 1, code=2).err
+    assert not list(ashlar.folder.iterdir())
 
 
 @pytest.mark.parametrize("words", [["--memory", "{}"], ["--wait", "{}"], ["--compression", "{}"],

@@ -260,7 +260,6 @@ bool names_a_variable(Session& session, std::string_view line) {
 Outcome run_call(Session& session, std::string_view* line) {
   const std::string_view whole = std::exchange(*line, {});
   ASHLAR_TRY_ASSIGN(const CallStatement statement, parse_call(whole));
-  for (const std::string& warning : statement.warnings) session.out().note(warning);
   *line = whole.substr(statement.length);
   return statement.target.empty() ? run_expression(session, statement.value)
                                   : assign_variable(session, statement.target, statement.value);

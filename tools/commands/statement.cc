@@ -86,13 +86,6 @@ Outcome run_with_text(Session& session, const Command& command, std::string_view
   return session.execute(command, arguments);
 }
 
-Result<std::vector<std::string>> split_and_warn(Session& session, std::string_view statement) {
-  std::vector<std::string> warnings;
-  auto words = split_words(statement, &warnings);
-  for (const std::string& warning : warnings) session.out().note(warning);
-  return words;
-}
-
 // Cuts the statement off *line, in which the command's name ends at `name_end`. A ; is data, as in
 // `set css color:red;`, until a line has had one that can only be a terminator, as in `begin;`.
 std::string_view take_statement(Session& session, const Command& command, std::size_t name_end,
@@ -139,8 +132,7 @@ Outcome run_words(Session& session, const std::vector<std::string>& words) {
     text += (text.empty() ? "" : " ") + (word.empty() ? "\"\"" : word);
     // In a query, backslashes belong to strings and regular expressions; only the prefix has ours.
     if (command->takes_text && (i > 1 || words[i].find(' ') != std::string::npos)) continue;
-    const std::string warning = arguments.back() == words[i] ? "" : backslash_warning(words[i]);
-    if (!warning.empty()) session.out().note(warning);
+    if (arguments.back() != words[i]) ASHLAR_TRY(check_backslashes(words[i]));
   }
   return command->takes_text ? run_with_text(session, *command, text, arguments)
                              : run_with_words(session, *command, std::move(arguments));
@@ -158,16 +150,14 @@ Outcome run_statement(Session& session, std::string_view* line) {
   const std::string_view statement = take_statement(session, *command, name_end, line);
   const std::string_view text = statement.substr(name_end);
   if (!command->takes_text) {
-    ASHLAR_TRY_ASSIGN(std::vector<std::string> words, split_and_warn(session, statement));
+    ASHLAR_TRY_ASSIGN(std::vector<std::string> words, split_words(statement));
     words.erase(words.begin());
     return run_with_words(session, *command, std::move(words));
   }
   std::vector<std::string> words;
   if (command->name == "delete") {
-    std::vector<std::string> warnings;
-    words = split_words(statement, &warnings).value_or(std::vector<std::string>(1));
+    words = split_words(statement).value_or(std::vector<std::string>(1));
     words.erase(words.begin());
-    if (words.size() == 1 && !warnings.empty()) session.out().note(warnings.front());
   }
   return run_with_text(session, *command, text, words);
 }

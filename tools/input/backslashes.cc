@@ -81,12 +81,21 @@ bool is_windows_path(std::string_view typed) {
          (starts_like_path(typed) || has_platform_folder(typed));
 }
 
-std::string backslash_warning(std::string_view typed) {
+std::string escape_unmistakably(std::string_view bytes) {
+  std::string text = escape(bytes);
+  if (!is_doubtful(text)) return text;
+  return fmt::format("\\x{:02x}{}", static_cast<unsigned char>(bytes[0]), escape(bytes.substr(1)));
+}
+
+Status check_backslashes(std::string_view typed) {
   if (!is_doubtful(typed)) return {};
-  return fmt::format(
-      "warning: '{}' is read as '{}', because \\xNN is a byte and \\\\ is one backslash; double "
-      "each backslash to keep it",
-      excerpt(typed), excerpt(unescape(typed)));
+  const std::string bytes = unescape(typed);
+  return Status::invalid_argument(
+      fmt::format("'{}' would be read as '{}', because \\xNN is a byte and \\\\ is one backslash; "
+                  "write '{}' to "
+                  "keep the backslashes, or '{}' for those bytes",
+                  excerpt(typed), excerpt(bytes), excerpt(escape_unmistakably(typed)),
+                  excerpt(escape_unmistakably(bytes))));
 }
 
 std::string excerpt(std::string_view text) {

@@ -4,6 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include "ashlar/status.h"
+
 namespace ashlar::tools {
 
 // Whether `typed` is to be taken literally. It must look like a path (C:\…, \\host\…, .\…, or with
@@ -11,8 +13,10 @@ namespace ashlar::tools {
 // escaping. What escape() writes never qualifies.
 bool is_windows_path(std::string_view typed);
 
-// A warning if resolving the escapes of `typed` is probably not what the user meant; else empty.
-std::string backslash_warning(std::string_view typed);
+// kInvalidArgument if resolving the escapes of `typed` is probably not what the user meant.
+Status check_backslashes(std::string_view typed);
+// As escape(), in a form that check_backslashes() accepts.
+std::string escape_unmistakably(std::string_view bytes);
 
 // The user's text for a message: unchanged if it is printable, else escaped; cut if it is long.
 std::string excerpt(std::string_view text);

@@ -98,8 +98,7 @@ std::size_t closing_quote(std::string_view text, std::size_t at) {
   return std::string_view::npos;
 }
 
-Result<std::string> decode_call_string(std::string_view content, bool is_bytes,
-                                       std::string* warning) {
+Result<std::string> decode_call_string(std::string_view content, bool is_bytes) {
   CallStringDecoder decoder(content, is_bytes);
   std::string text = decoder.run();
   const bool is_path = is_windows_path(content);
@@ -109,8 +108,9 @@ Result<std::string> decode_call_string(std::string_view content, bool is_bytes,
       is_path || decoder.has_unknown_escape() ||
       (content.find("\\x64") != std::string_view::npos && content.find("\\\\") == content.npos);
   if (may_be_path && !is_bytes && text != content) {
-    *warning = fmt::format("warning: \"{0}\" is read as \"{1}\"; r\"{0}\" keeps its backslashes",
-                           excerpt(content), excerpt(text));
+    return Status::invalid_argument(fmt::format(
+        R"("{0}" would be read as "{1}"; r"{0}" keeps its backslashes, and \\ is one of them)",
+        excerpt(content), excerpt(text)));
   }
   return text;
 }

@@ -14,9 +14,8 @@ std::size_t closing_quote(std::string_view text, std::size_t at);
 
 // Resolves the escapes in what stands between the quotes. \xNN is a byte if `is_bytes`, and else a
 // character. As in Python, a backslash that starts no escape stands for itself. A Windows path with
-// such a backslash is kept whole; if a string that may be a path is changed, *warning says so.
-// kInvalidArgument for a \u or \U that names no character.
-Result<std::string> decode_call_string(std::string_view content, bool is_bytes,
-                                       std::string* warning);
+// such a backslash is kept whole. kInvalidArgument if a string that may be a path would be
+// changed, and for a \u or \U that names no character.
+Result<std::string> decode_call_string(std::string_view content, bool is_bytes);
 
 }  // namespace ashlar::tools

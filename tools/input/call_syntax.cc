@@ -165,12 +165,9 @@ class CallParser {
     if (prefix.find_first_of("rR") != prefix.npos) {
       to->text = content;
     } else {
-      std::string warning;
-      auto decoded =
-          decode_call_string(content, prefix.find_first_of("bB") != prefix.npos, &warning);
+      auto decoded = decode_call_string(content, prefix.find_first_of("bB") != prefix.npos);
       if (!decoded.ok()) return error(decoded.status().message());
       to->text = std::move(decoded).value();
-      if (!warning.empty()) statement_.warnings.push_back(std::move(warning));
     }
     at_ = end + 1;
     skip_space();

@@ -38,7 +38,6 @@ struct CallStatement {
   std::string target;  // the variable that is assigned; may be empty
   Expression value;
   std::size_t length = 0;  // bytes of the input that it takes
-  std::vector<std::string> warnings;
 };
 
 // The name, with its dots, that `text` starts with; empty if there is none.

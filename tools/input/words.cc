@@ -36,6 +36,8 @@ class Splitter {
       } else if (!take_word()) {
         is_open_ = true;
         return Status::invalid_argument("a quote is opened and not closed");
+      } else {
+        ASHLAR_TRY(settle_backslashes());
       }
       words_.push_back(word_);
     }
@@ -43,7 +45,6 @@ class Splitter {
   }
   // Whether run() met the end of the line within a word.
   bool is_open() const { return is_open_; }
-  const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
   bool skip_blanks() {
@@ -81,17 +82,13 @@ class Splitter {
         take_character();
       }
     }
-    check_backslashes();
     return true;
   }
 
-  void check_backslashes() {
-    if (typed_ == word_ || unescape(typed_) != word_) return;
-    if (is_windows_path(typed_)) {
-      word_ = typed_;
-    } else if (std::string warning = backslash_warning(typed_); !warning.empty()) {
-      warnings_.push_back(std::move(warning));
-    }
+  Status settle_backslashes() {
+    if (!checks_json_ || typed_ == word_ || unescape(typed_) != word_) return {};
+    if (is_windows_path(typed_)) word_ = typed_;
+    return check_backslashes(typed_);
   }
 
   bool take_quoted(char quote) {
@@ -134,18 +131,13 @@ class Splitter {
   std::string word_;
   std::string typed_;  // word_ before \xNN and double backslashes are resolved
   std::vector<std::string> words_;
-  std::vector<std::string> warnings_;
 };
 
 }  // namespace
 
-Result<std::vector<std::string>> split_words(std::string_view line,
-                                             std::vector<std::string>* warnings) {
+Result<std::vector<std::string>> split_words(std::string_view line) {
   while (!line.empty() && (line.back() == '\n' || line.back() == '\r')) line.remove_suffix(1);
-  Splitter splitter(line);
-  auto words = splitter.run();
-  if (warnings != nullptr) *warnings = splitter.warnings();
-  return words;
+  return Splitter(line).run();
 }
 
 std::string_view first_word(std::string_view line) {
@@ -169,7 +161,7 @@ std::string decode_argument(std::string_view word) {
 }
 
 std::string encode_argument(std::string_view bytes) {
-  std::string text = escape(bytes);
+  std::string text = escape_unmistakably(bytes);
   if (looks_like_json(text) && text != bytes) {
     text = fmt::format("\\x{:02x}", text[0]) + text.substr(1);
   }
@@ -179,7 +171,7 @@ std::string encode_argument(std::string_view bytes) {
 std::string quote_word(std::string_view word) {
   if (word.empty()) return "\"\"";
   std::string quoted;
-  const std::string escaped = escape(word);
+  const std::string escaped = escape_unmistakably(word);
   for (const char character : escaped) {
     if (character == ' ' || character == '"' || character == '\'') quoted += '\\';
     quoted += character;

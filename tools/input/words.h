@@ -19,10 +19,8 @@
 namespace ashlar::tools {
 
 // kInvalidArgument for a quote that is not closed, or a bracket that begins no JSON, with the
-// column. No words for a line that is blank or begins with '#'.
-// Warnings about escapes that may be unintended are stored in *warnings.
-Result<std::vector<std::string>> split_words(std::string_view line,
-                                             std::vector<std::string>* warnings = nullptr);
+// column; also as check_backslashes(). No words for a line that is blank or begins with '#'.
+Result<std::vector<std::string>> split_words(std::string_view line);
 
 // The line up to its first blank or semicolon, without leading blanks: the name of its command.
 std::string_view first_word(std::string_view line);
