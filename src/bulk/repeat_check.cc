@@ -130,19 +130,12 @@ Result<std::string> find_repeat(const DocumentRange& matches, const JobChange& s
   return std::string();
 }
 
-std::string overlap_warning(const std::string& name, const JobRecord& record,
-                            std::string_view key) {
-  const Status warning = Status::invalid_argument(
-      "the unfinished job '" + name + "' (" + record.description +
-      ") would make this change again if it were resumed; to forget it, run `jobs --remove " +
-      name + "`");
-  return std::string(about_document(key, warning).message());
-}
-
-std::string refusal(const std::string& name, const JobRecord& record, std::string_view key) {
+std::string refusal(const std::string& name, const JobRecord& record, std::string_view key,
+                    bool has_passed) {
   const Status refused = Status::invalid_argument(
       "the unfinished job '" + name + "' (" + record.description +
-      ") has already made this change; to resume it, run its command again " +
+      (has_passed ? ") has already made this change" : ") would make this change again") +
+      "; to resume it, run its command again " +
       (record.has_generated(name) ? "in batches, without a job name" : "with that job name") +
       "; to forget it, run `jobs --remove " + name + "` or call remove_batch_job");
   return std::string(about_document(key, refused).message());
@@ -152,7 +145,7 @@ std::string refusal(const std::string& name, const JobRecord& record, std::strin
 
 Result<std::string> describe_repeat(const Database& database, const JobChange& change,
                                     std::string_view own_name,
-                                    const std::function<bool()>& keep_going, Repeat repeat) {
+                                    const std::function<bool()>& keep_going) {
   if (!change.update()) return std::string();
   ASHLAR_TRY_ASSIGN(const auto own, own_name.empty() ? std::optional<JobRecord>()
                                                      : read_record(database, job_key(own_name)));
@@ -169,16 +162,17 @@ Result<std::string> describe_repeat(const Database& database, const JobChange& c
     const std::optional<JobChange> stopped = JobChange::of_record(record);
     if (!stopped || !prefixes_overlap(stopped->prefix(), change.prefix())) continue;
     ASHLAR_TRY_ASSIGN(const JobProgress progress, read_progress(database, name, record));
-    const DocumentRange matches = change.find_after(database, {}, {}, keep_going);
-    const bool is_now = repeat == Repeat::kNow;
-    const auto is_examined = [&](std::string_view document) {
-      return progress.has_passed(document) == is_now && !done.has_passed(document);
-    };
-    const auto last = is_now ? std::optional<std::string_view>(progress.last) : std::nullopt;
-    ASHLAR_TRY_ASSIGN(const std::string found,
-                      find_repeat(matches, *stopped, change, last, is_examined));
-    if (found.empty()) continue;
-    return is_now ? refusal(name, record, found) : overlap_warning(name, record, found);
+    for (const bool has_passed : {true, false}) {
+      if (!has_passed && record.finished) break;
+      const DocumentRange matches = change.find_after(database, {}, {}, keep_going);
+      const auto is_examined = [&](std::string_view document) {
+        return progress.has_passed(document) == has_passed && !done.has_passed(document);
+      };
+      const auto last = has_passed ? std::optional<std::string_view>(progress.last) : std::nullopt;
+      ASHLAR_TRY_ASSIGN(const std::string found,
+                        find_repeat(matches, *stopped, change, last, is_examined));
+      if (!found.empty()) return refusal(name, record, found, has_passed);
+    }
   }
   ASHLAR_TRY(records.status());
   return std::string();

@@ -95,11 +95,11 @@ def test_a_stopped_update_is_not_repeated(ashlar):
                    ['"" where true set seen = true, increment $.n', "--in-batches"]]:
         message = ashlar("update", *repeat, code=2).err
         assert "to resume it" in message and f"jobs --remove {name}" in message
-    for other in ["user: where region = 0 increment n by 1", "user:9 where true increment n",
-                  "user: where true increment m", "user: where true set seen = true"]:
+    for other in ["user: where region = 0 increment n by 1", "user:8 where true increment m",
+                  "user: where true increment l", "user: where true set seen = true"]:
         ashlar("update", other, "--in-batches")
     assert ashlar("update", command, "--in-batches").out == "5 updated\n"
-    assert ashlar("count", "user:", "where", "n = 1").out == "9\n"
+    assert ashlar("count", "user:", "where", "n = 1").out == "10\n"
 
 
 def test_a_job_that_marks_its_documents_is_not_repeated(ashlar):
@@ -107,15 +107,14 @@ def test_a_job_that_marks_its_documents_is_not_repeated(ashlar):
     assert "unfinished job" in ashlar("update", "user:1 where true increment n", code=2).err
 
 
-def test_a_job_is_not_resumed_over_another(ashlar):
-    command = "user: where true increment n"
+def test_nothing_runs_ahead_of_a_stopped_job(ashlar):
+    command, ahead = "user: where true increment n", "user: where n != 1 increment n"
     stop_job(ashlar, command)
-    ashlar("set", "user:9", '{"n": "text"}')
-    later = ashlar("update", "user: where n != 1 increment n", "--in-batches", "--job", "rest",
-                   code=2).err
-    assert "again if it were resumed" in later and "key 'user:9'" in later
-    assert "unfinished job 'rest'" in ashlar("update", command, "--in-batches", code=2).err
-    assert ashlar("count", "user:", "where", "n = 1").out == "9\n"
+    for words in [ahead], [ahead, "--in-batches", "--job", "rest"]:
+        assert "would make this change again" in ashlar("update", *words, code=2).err
+    ashlar(stdin=f"begin\nupdate {ahead}\ncommit\n", code=2)
+    ashlar("update", command, "--in-batches")
+    assert ashlar("count", "user:", "where", "n = 1").out == "10\n"
 
 
 def test_a_job_that_changes_what_it_filters_is_known_until_it_is_removed(ashlar):

@@ -72,27 +72,18 @@ Outcome change_in_batches(Session& session, const Arguments& arguments, const Qu
 }
 
 // Other failures are left to the update itself: a server's user may have no access to the jobs.
-Status check_stopped_jobs(Session& session, const Arguments& arguments, const QueryText& query) {
+Status check_stopped_jobs(Session& session, const QueryText& query) {
   bulk::JobChange change(query.prefix, query.filter, query.update);
-  if (session.in_transaction() || !change.prepare().ok()) return {};
-  std::string name(arguments.value("--job"));
-  if (name.empty() && wants_batches(arguments)) name = std::to_string(change.definition());
-  const auto describe = [&](bulk::Repeat repeat) {
-    return bulk::describe_repeat(
-               session.db(), change, name, [] { return !interrupted(); }, repeat)
-        .value_or("");
-  };
-  if (const std::string refusal = describe(bulk::Repeat::kNow); !refusal.empty())
-    return Status::invalid_argument(refusal);
-  if (const std::string warning = describe(bulk::Repeat::kOnResume); !warning.empty())
-    session.out().note("warning: " + warning);
-  return {};
+  if (!change.prepare().ok()) return {};
+  const std::string refusal =
+      bulk::describe_repeat(session.db(), change, {}, [] { return !interrupted(); }).value_or("");
+  return refusal.empty() ? Status() : Status::invalid_argument(refusal);
 }
 
 Outcome update(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(QueryText query, parse_query("update", arguments[0]));
-  ASHLAR_TRY(check_stopped_jobs(session, arguments, query));
   if (wants_batches(arguments)) return change_in_batches(session, arguments, query, query.update);
+  ASHLAR_TRY(check_stopped_jobs(session, query));
   std::string inserted;
   query.options.upserted_key = &inserted;
   QueryWatch watch("update");
