@@ -18,6 +18,8 @@ class Privacy {
   // Of a database, a backup or a node. Those who cannot read its CURRENT file are shut out too.
   static Privacy of(const Env& env, const std::string& folder);
 
+  // The permission bits of those users.
+  unsigned denied() const { return denied_; }
   // Takes the permissions of those users from a file or folder, and grants none. It does nothing
   // where the file system has no permissions, or the process does not own the file.
   void apply(const std::string& path) const;

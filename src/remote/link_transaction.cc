@@ -215,7 +215,7 @@ Words Link::begin_command(const TransactionOptions& options, Reads reads,
   if (options.isolation == Isolation::kSnapshot) words.emplace_back("SNAPSHOT");
   if (options.immediate_uniqueness) words.emplace_back("IMMEDIATE");
   if (!turn_id_.empty()) words.insert(words.end(), {"TURN", turn_id_});
-  if (options.read_only && (takes_snapshots() || is_gateway_)) words.emplace_back("READONLY");
+  if (options.read_only && !is_cluster()) words.emplace_back("READONLY");
   if (wants_sequence) words.emplace_back("SEQUENCE");
   if (is_gateway_ && reads != Reads::kWithFeed)
     words.emplace_back(reads == Reads::kDeferred ? "DEFERRED" : "NOFEED");

@@ -79,8 +79,9 @@ def test_the_ending_json_chooses_an_array(ashlar):
 def test_a_table_says_what_it_omits(ashlar):
     load(ashlar, json_lines([{"key": "a", "value": 1, "expires_at_ms": 4_000_000_000_000},
                              {"key": "s", "type": "set", "elements": ["m"]}]))
-    message = ashlar("export", "out.csv").err
-    assert "expiry of 1 entry" in message and "collections" in message
+    assert "lack the key 's'" in ashlar("export", "out.csv", code=15).err
+    assert not list(ashlar.folder.glob("out.csv*"))
+    assert "expiry of 1 entry" in ashlar("export", "out.csv", "--prefix", "a").err
 
 
 def test_a_script_quotes_the_name_of_a_file(ashlar):

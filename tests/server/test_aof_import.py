@@ -1,5 +1,6 @@
 """import recognises each file of a real AOF, and its advice keeps all data."""
 import gzip
+import os
 import re
 import shutil
 import time
@@ -28,7 +29,7 @@ def aof(request, tmp_path_factory):
             ["SET", "later", 1, "EX", FIRST_TTL_SECONDS], ["EXPIRE", "later", 3600]])
         expiry = time.time() + FIRST_TTL_SECONDS
         wait_until(lambda: client.info()["aof_rewrite_in_progress"] == "0" and time.time() > expiry)
-        client("SAVE")
+        client.pipeline([["SAVE"], ["EXPIRE", "later", 3600]])
     finally:
         redis.stop()
     return redis.folder / "appendonlydir"
@@ -48,11 +49,16 @@ def test_every_part_gets_the_advice(aof, tmp_path):
         with (tmp_path / "packed").open() as packed:
             piped = finish(start_ashlar(db, "import", "-", stdin=packed), None)
         for code, _, notes in ashlar(db, "import", file), piped:
-            assert code == (0 if file.suffix == ".rdb" else 2) and ADVICE.search(notes), notes
+            assert code == 2 and ADVICE.search(notes), notes
     for paths in [aof], [aof.parent], aof.iterdir(), [empty], [aof.parent / "dump.rdb"]:
-        assert ADVICE.search(ashlar(db, "import", *paths)[2]), paths
+        code, _, notes = ashlar(db, "import", *paths)
+        assert code > 1 and ADVICE.search(notes) and not db.exists(), paths
     empty.unlink()
-    assert "AOF" not in ashlar(db, "import", shutil.copy(aof.parent / "dump.rdb", tmp_path))[2]
+    dump = shutil.copy(aof.parent / "dump.rdb", tmp_path)
+    assert ashlar(db, "import", dump)[0] == 0
+    empty.touch()
+    os.utime(empty, (0, 0))
+    assert ashlar(db, "import", dump)[0] == 0
 
 
 @pytest.mark.parametrize("is_one_file", [False, True])

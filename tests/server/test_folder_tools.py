@@ -1,4 +1,5 @@
 """The `ashlar` program, which ASHLAR_PROGRAM names, on folders that the server wrote."""
+import base64
 import json
 import random
 import subprocess
@@ -225,11 +226,22 @@ def test_repair_rebuilds_collections_that_lost_records(server, client, served, t
         assert f"key '{kind}': the {kind} was rebuilt with {len(content)} elements" in report
 
 
-def test_listings_point_to_what_they_leave_out(filled, tmp_path):
+def key_in(row):
+    return row["key"].encode() if "key" in row else base64.b64decode(row["key_base64"])
+
+
+def test_listings_have_collections_or_fail(filled, tmp_path):
     folder, expected = filled
-    assert ashlar(folder, "keys").stdout == b"plain\n"
-    for command in (["keys"], ["count"], ["stats"], ["range", "a"], ["prefix", "p"]):
+    names = sorted(key for database, key in expected if database == 0)
+    for options, wanted in ([], names), (["--reverse", "--limit", 3], names[:-4:-1]), (
+            ["--limit", 2], names[:2]):
+        listed = ashlar(folder, "keys", "--json", *options).stdout.splitlines()
+        assert [key_in(json.loads(line)) for line in listed] == wanted
+    assert int(ashlar(folder, "count").stdout) == len(names)
+    for command in (["keys"], ["count"], ["stats"], ["prefix", "p"]):
         assert b"serverkeys" in ashlar(folder, *command).stderr
+    for command in (["range", "a"], ["prefix", "set:"], ["prefixes"], ["export", "--format=csv"]):
+        assert b"serverkeys" in ashlar(folder, *command, code=15).stderr
     assert ashlar(folder, "keys", "nothing", code=1).stderr == b""
     assert len(ashlar(folder, "serverkeys").stdout.splitlines()) == len(expected) - 1
     assert ashlar(folder, "serverkeys", "set:", "--limit", 2).stdout == (

@@ -1,4 +1,4 @@
-"""export and import carry indexes on request, and name what they leave out."""
+"""import carries indexes, and export does on request; both name what they leave out."""
 import json
 
 import pytest
@@ -48,9 +48,7 @@ def test_indexes_go_in_and_out_with_all_options(source, place, tmp_path):
     lines, notes = run(place, "export")
     assert lines.count("\n") == 1 and "by_mail (unique)" in notes and "--with-indexes" in notes
     if place.startswith("redis:"):
-        assert "by_mail (unique)" in run(tmp_path / "copy", "import", place)[1]
-        assert not indexes(tmp_path / "copy")
-        run(tmp_path / "copy", "import", place, "--with-indexes")
+        run(tmp_path / "copy", "import", place)
         assert indexes(tmp_path / "copy") == indexes(source)
 
 
@@ -81,7 +79,8 @@ def test_libraries_and_denied_listings_are_named(server, client, tmp_path):
     for options in ("--prefix", "u:"), ("--format", "csv"):
         assert "function library shop" in run(url_of(server), "export", *options)[1]
     assert client("ACL", "SETUSER", "default", "-function", "-ash.index") == "OK"
-    for words in (url_of(server), "export"), (tmp_path / "db", "import", url_of(server)):
-        notes = run(*words)[1]
-        assert "FUNCTION LIST" in notes and "indexes, if any" in notes
-        assert ashlar(*words, "--with-indexes")[0] > 1
+    notes = run(url_of(server), "export")[1]
+    assert "FUNCTION LIST" in notes and "indexes, if any" in notes
+    assert ashlar(url_of(server), "export", "--with-indexes")[0] > 1
+    assert ashlar(tmp_path / "db", "import", url_of(server))[0] > 1
+    assert not (tmp_path / "db").exists()

@@ -253,7 +253,7 @@ def test_names_a_key_that_a_unique_index_refuses(redis_server, redis, target):
 def test_a_user_with_few_rights_is_enough(redis_server, redis, target):
     fill_with_every_type(redis)
     fill(redis, ["ACL", "SETUSER", "u", "on", ">p", "~*", "+@read", "-memory"])
-    assert "neither INFO nor SELECT" in target.run(url_of(redis_server, "u:p@"))
+    assert "neither INFO nor SELECT" in target.run(url_of(redis_server, "u:p@"), code=2)
     fill(redis, ["ACL", "SETUSER", "u", "+select"])
     target.run(url_of(redis_server, "u:p@"))
     assert target.content() == content(redis)

@@ -208,8 +208,8 @@ class Twins:
     def compare_server_keys(self, entries):
         assert self.run("import", "-", "--json", stdin=json_lines(entries * 2))[0] == 0
         script = "export\nserverkeys\nserverkeys h --json --limit 1\nkeys\ncount h\nget h\n"
-        code, output, errors = self.run(stdin=script)
-        assert code == 15 and "'serverkeys' lists them" in errors[0]
+        code, output, _ = self.run(stdin=script)
+        assert code == 15 and "h" in output
         assert sum('"type": "list"' in line for line in output) > 5
 
 
@@ -228,6 +228,27 @@ def test_collections_and_other_databases_are_imported_and_exported(tmp_path, ser
     Twins(tmp_path, url_of(server)).compare_server_keys(SERVER_KEYS + OTHER_DATABASES)
     assert client("DBSIZE") == len(SERVER_KEYS) and client("TTL", "l") == -1
     assert ashlar(url_of(server) + "/3", "get", "k") == (0, "three\n", "")
+
+
+@pytest.mark.parametrize("rule, code", [("+ash.begin", 0), ("-ash.begin", 2)])
+def test_an_export_is_one_snapshot_or_fails(server, client, rule, code):
+    assert client("ACL", "SETUSER", "default", rule) == client("MSET", "a", 100, "z", 0) == "OK"
+    assert ashlar(url_of(server), "export")[0] == 0
+    assert client("MSET", *(part for n in range(3000) for part in (f"m{n}", "x" * 4000))) == "OK"
+    export = start_ashlar(url_of(server), "export")
+    assert export.stdout.readline() == '{"key": "a", "value": 100}\n'
+    assert client("MSET", "a", 0, "z", 100) == "OK"
+    last = export.stdout.readlines()[-1]
+    assert export.wait() == code and (code or last == '{"key": "z", "value": 0}\n')
+
+
+def test_an_export_reaches_all_databases_or_fails(server, client):
+    client.pipeline([["SELECT", 3], ["SET", "k", 1], ["ACL", "SETUSER", "default", "-info"]])
+    assert '"db": 3' in ashlar(url_of(server), "export")[1]
+    assert client("ACL", "SETUSER", "default", "-select") == "OK"
+    code, _, errors = ashlar(url_of(server), "export")
+    assert code == 2 and "+select" in errors
+    assert ashlar(url_of(server) + "/0", "export")[:2] == (0, "")
 
 
 @pytest.mark.parametrize("late_padding", [0, 600])

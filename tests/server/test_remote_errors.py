@@ -181,6 +181,8 @@ def test_redirections_are_followed(kind, asked, sent):
 
 def test_a_page_shrinks_until_its_reply_fits():
     def answer(words):
+        if "COLLECTIONS" in words:
+            return b"*2\r\n+\r\n*0\r\n"
         is_one_row = "LIMIT" in words and words[words.index("LIMIT") + 1] == "1"
         return b"*2\r\n+\r\n*2\r\n+k\r\n+v\r\n" if is_one_row else b"-ERR no [too-large]\r\n"
 

@@ -294,7 +294,7 @@ def test_indexes_are_copied_or_named(start, tmp_path, target_kind):
          ["MSET", "u:1", '{"mail": 1}', "u:2", '{"mail": 2}'])
     with Move(start().port, source.port).follows() as move:
         assert "indexes are left out: mail (unique)" in move.messages
-    with Move(target, source.port, "--with-indexes", "--verify").follows() as move:
+    with Move(target, source.port, "--verify").follows() as move:
         send(client, ["MULTI"], ["SET", "u:1", '{"mail": 2}'], ["SET", "u:2", '{"mail": 1}'],
              ["RPUSH", "list", 1], ["EXEC"],
              ["ASH.INDEX", "CREATE", "late", "PREFIX", "u:", "FIELD", "age"])

@@ -14,7 +14,7 @@ from moves import ChangingLink, Move, state_of, url_at
 from proxy import Proxy, shut_down
 from redis_versions import reference_version
 from remote_programs import ashlar, start_ashlar
-from replicas import repeating, send
+from replicas import repeating, send, wait_for_link
 from scripted_source import ScriptedSource
 from servers import free_port, wait_until
 from stream_groups import stream_with_groups
@@ -116,7 +116,7 @@ def test_a_key_that_scan_hides_is_counted(start, link, kind):
         with Move(target.port, port).follows() as move:
             assert move.finish(1)["left_out"] == 1 and UNLISTED in move.messages
     code, _, messages = ashlar(url_at(target.port), "import", url_at(port))
-    assert code == 0 and "warning: the source counts 3 keys but has listed 2" in messages
+    assert code == 1 and f"left out, {UNLISTED}: 1" in messages
     code, _, messages = verify(target.port, port)
     assert code == 1 and f"left out, {UNLISTED}: 1" in messages
     send(source.connect(), ["DEL", "passing"])
@@ -129,7 +129,8 @@ def test_keys_that_ashlar_hides_from_a_user_are_counted(start):
     send(source.connect(), ["MSET", "app:1", 1, "secret", 1],
          ["ACL", "SETUSER", "app", "on", ">p", "~app:*", "+@all"])
     url = url_at(source.port, "app:p@")
-    assert "counts 2 keys but has listed 1" in ashlar(url_at(target.port), "import", url)[2]
+    code, _, messages = ashlar(url_at(target.port), "import", url)
+    assert code == 1 and f"{UNLISTED}: 1" in messages
     assert verify(target.port, url)[0] == 1
 
 
@@ -202,7 +203,8 @@ def test_a_rerun_stops_before_it_undoes_what_others_have_written(start, tmp_path
     assert code == 0 and "warning: an import into the target has not finished" in messages
     for write, undo, name in [(["SET", "order", 1], ["DEL", "order"], "the key 'order'"),
                               (["INCR", "key7"], ["DECR", "key7"], "a value of the key 'key7'"),
-                              (["RPUSH", "list", 1], ["RPOP", "list"], "the key 'list'")]:
+                              (["RPUSH", "list", 1], ["RPOP", "list"], "the key 'list'"),
+                              (["DEL", "key3"], ["SET", "key3", 3], "lacks the key 'key3'")]:
         with application() as app:
             send(app, write)
             before = state_of(app)
@@ -216,6 +218,46 @@ def test_a_rerun_stops_before_it_undoes_what_others_have_written(start, tmp_path
     with Move(place, source.port, "--verify").follows() as move:
         move.finish()
     assert "warning" not in move.messages
+
+
+def test_a_rerun_tells_a_deleted_key_from_an_expired_one(start):
+    source, target = start(), start()
+    client, app = source.connect(), target.connect()
+    send(client, ["SET", "session", 1, "EX", 999])
+    kill_a_move(target.port, source.port)
+    send(app, ["DEL", "session"])
+    assert "lacks the key 'session'" in refusal(target.port, source.port)
+    send(client, ["EXPIRE", "session", 9999])
+    with Move(target.port, source.port, "--verify").follows() as move:
+        move.finish()
+
+
+def test_a_replica_is_not_followed(start, tmp_path):
+    primary = start("server")
+    replica = start("server", "--replicaof", f"127.0.0.1:{primary.port}")
+    wait_for_link(replica)
+    code, _, messages = ashlar(tmp_path / "db", "import", url_at(replica.port), "--follow")
+    assert code == 5 and f"follow its primary, 127.0.0.1:{primary.port}" in messages
+
+
+@pytest.mark.parametrize("kind", ["server", long("gateway")])
+def test_jobs_arrive(start, tmp_path, kind):
+    url = url_at(start(kind).port)
+
+    def run_job(place, name):
+        assert ashlar(place, "update", "u: where true increment n", "--in-batches", "--job",
+                      name)[0] == 0
+
+    ashlar(url, "set", "u:1", "{}")
+    run_job(url, "first")
+    assert ashlar(tmp_path / "copy", "import", url)[0] == 0
+    assert ashlar(tmp_path / "copy", "jobs")[1] == ashlar(url, "jobs")[1] != ""
+    with Move(tmp_path / "moved", url, "--verify").follows() as move:
+        run_job(url, "second")
+        move.finish()
+    for name in "first", "second":
+        run_job(tmp_path / "moved", name)
+    assert ashlar(tmp_path / "moved", "get", "u:1")[1] == '{"n":2}\n'
 
 
 def test_a_repeated_replace_spares_what_others_have_written_since(start):
@@ -376,7 +418,7 @@ def test_it_drains_while_hash_fields_expire(start, start_with_field_expiry, sour
     with repeating(*reapers), Move(target.port, source.port,
                                    *["--verify"] * keeps_deadlines).follows() as move:
         move.process.send_signal(signal.SIGINT)
-        assert move.wait(15 if fields <= 1000 else 90) == 0, move.messages
+        assert move.wait(15 if fields <= 1000 else 90) == int(not keeps_deadlines), move.messages
     assert target.connect()("HEXISTS", "sessions", fields - 1) == 1
 
 

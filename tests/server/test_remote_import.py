@@ -49,7 +49,7 @@ def test_a_part_that_the_user_may_not_write_is_named(server, client, command):
     assert client("ACL", "SETUSER", "ann", "on", ">sesame", "~*", "+@all", f"-{command}") == "OK"
     url = url_of(server).replace("//", "//ann:sesame@")
     code, _, errors = ashlar(url, "import", "-", stdin=json.dumps(key))
-    assert code == 0 and f"left out, {name}, which need the right to {command}" in errors
+    assert code == 1 and f"left out, {name}, which need the right to {command}" in errors
     assert client("TYPE", "k") == key["type"]
 
 

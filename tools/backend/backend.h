@@ -81,17 +81,23 @@ class Backend {
   virtual Result<Explanation> explain(std::string_view prefix, std::string_view filter,
                                       const QueryOptions& options, bool as_json) = 0;
 
-  // Runs `read`, whose calls see one snapshot on a cluster's gateway. kConflict if that is lost.
-  virtual Status in_one_snapshot(const std::function<Status()>& read) { return read(); }
+  // Runs `read`, whose calls see the keys with that prefix at one moment. kConflict if they did
+  // not.
+  virtual Status in_one_snapshot(std::string_view /*prefix*/, const std::function<Status()>& read) {
+    return read();
+  }
   // For export: the entries with their expiry times, and then the other keys.
   virtual Status for_each_entry(std::string_view prefix, const VisitEntry& visit) = 0;
   virtual Status for_each_server_key(std::string_view prefix, Detail detail,
                                      const VisitServerKey& visit) = 0;
   // The codes of the function libraries; none if the user may not list them.
   virtual Result<std::vector<std::string>> libraries() = 0;
-  // Also true if a search of `most_keys` keys does not settle it.
-  virtual bool may_have_server_keys(std::string_view from, std::string_view to,
-                                    uint64_t most_keys) = 0;
+  // Visits the names in [from, to) that ranges of the selected database skip: those of collections,
+  // and the empty key. They come in ascending order, until `visit` returns false.
+  virtual Status for_each_skipped_name(std::string_view from, std::string_view to,
+                                       const std::function<bool(std::string_view)>& visit) = 0;
+  // Whether one of the databases 1 to 15 is known to have a key in [from, to).
+  virtual bool has_other_databases(std::string_view from, std::string_view to) = 0;
 
   // For import. A batch has only sets, and is durable after sync().
   virtual uint64_t most_batch_bytes() = 0;

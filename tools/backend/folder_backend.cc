@@ -113,8 +113,9 @@ class FolderBackend final : public Backend {
   Status for_each_server_key(std::string_view prefix, Detail detail,
                              const VisitServerKey& visit) override;
   Result<std::vector<std::string>> libraries() override;
-  bool may_have_server_keys(std::string_view from, std::string_view to,
-                            uint64_t most_keys) override;
+  Status for_each_skipped_name(std::string_view from, std::string_view to,
+                               const std::function<bool(std::string_view)>& visit) override;
+  bool has_other_databases(std::string_view from, std::string_view to) override;
 
   uint64_t most_batch_bytes() override {
     return db_.statistics().memory_budget / kBatchShareOfBudget;
@@ -200,19 +201,26 @@ Result<std::vector<std::string>> FolderBackend::libraries() {
   return codes;
 }
 
-bool FolderBackend::may_have_server_keys(std::string_view from, std::string_view to,
-                                         uint64_t most_keys) {
+Status FolderBackend::for_each_skipped_name(std::string_view from, std::string_view to,
+                                            const std::function<bool(std::string_view)>& visit) {
+  if (!is_shared() && !DatabaseInternals::engine(db_).has_collection_format()) return {};
+  return with_store(db_, DatabaseInternals::bound_transaction(db_), [&](redis::Store& store) {
+    return redis::for_each_server_key(
+        store, from, to, [&](redis::Key key) { return key.database == 0 && visit(key.name); });
+  });
+}
+
+bool FolderBackend::has_other_databases(std::string_view from, std::string_view to) {
   if (is_shared() || !DatabaseInternals::engine(db_).has_collection_format()) return false;
   bool found = false;
+  const auto stop = [&](std::string_view) { return !(found = true); };
   // Not in the open transaction, whose reads would grow by the search.
-  const Status searched = with_store(db_, nullptr, [&](redis::Store& store) {
-    store.allowance() = redis::Allowance(most_keys);
-    return redis::for_each_server_key(store, from, to, [&](redis::Key) {
-      found = true;
-      return false;
-    });
+  (void)with_store(db_, nullptr, [&](redis::Store& store) -> Status {
+    for (int database = 1; database < redis::kDatabaseCount; ++database)
+      ASHLAR_TRY(store.for_each_key(database, from, to, stop));
+    return {};
   });
-  return found || searched.is(StatusCode::kBusy);
+  return found;
 }
 
 Result<bool> FolderBackend::insert_all(const Batch& batch) {

@@ -23,7 +23,7 @@ Outcome stats(Session& session, const Arguments&) {
   } else {
     session.out().bytes(statistics_table(statistics));
   }
-  note_server_keys(session, {}, {});
+  note_other_databases(session, {}, {});
   return true;
 }
 

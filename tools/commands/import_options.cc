@@ -158,11 +158,11 @@ std::vector<CommandOption> import_options() {
           {"--source-ca-file", "FILE", "Redis: the authority that signed its certificate"},
           {"--source-cert-file", "FILE", "Redis: a client certificate for it"},
           {"--source-key-file", "FILE", "Redis: the key of that certificate"},
-          {"--source-allow-stale", "", "Redis: copy a replica that has lost its primary"},
+          {"--source-allow-stale", "", "Redis: copy a cut-off replica, or follow any"},
           {"--follow", "", "Redis: keep copying changes; Control-C drains them and ends"},
           {"--replace", "", "replace documents with other fields; with --follow, all keys"},
           {"--verify", "", "Redis: compare both sides, after --follow or without copying"},
-          {"--with-indexes", "", "also copy the indexes of an Ashlar server"},
+          {"--with-indexes", "", "no effect: the source's indexes are always built"},
           {"--batch", "N", "write N entries in one step (1000)"},
           {"--skip-bad", "", "report bad lines and go on; the exit code is 1 then"},
           {"--check", "", "read everything and write nothing"}};
@@ -177,7 +177,6 @@ Result<migrate::RedisSource::Options> read_redis_options(const Arguments& argume
     ASHLAR_TRY_ASSIGN(options.url.password, client::read_password_file(path));
   }
   ASHLAR_TRY(read_source_tls(arguments, &options));
-  options.copies_indexes = arguments.has("--with-indexes");
   options.allows_stale = arguments.has("--source-allow-stale");
   options.key_prefix = arguments.value("--prefix");
   return options;

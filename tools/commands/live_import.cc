@@ -65,11 +65,13 @@ class LiveImport {
                 options_.allows_stale, std::bind_front(&LiveImport::note_once, this)) {}
 
   Outcome run() {
+    const bool follows = arguments_.has("--follow");
+    if (follows) source_.require_primary();
     // A source that cannot be reached creates no database.
     ASHLAR_TRY_ASSIGN(const migrate::Overview source, source_.inspect());
     if (arguments_.has("--check")) return check(source);
-    const bool follows = arguments_.has("--follow");
     ASHLAR_TRY(session_.is_remote() ? open_server() : open_folder(follows));
+    if (follows && copies_indexes_) ASHLAR_TRY(source_.objects().indexes.status());
     bool is_whole = true;
     if (follows) {
       ASHLAR_TRY_ASSIGN(is_whole, follow());
@@ -138,7 +140,8 @@ class LiveImport {
     }
     writer_ = on_server::make_key_writer(url, options, overview.kind);
     if (overview.kind != ServerKind::kRedis) return {};
-    if (options_.copies_indexes)
+    copies_indexes_ = false;
+    if (arguments_.has("--with-indexes"))
       return Status::invalid_argument("--with-indexes needs Ashlar as the target");
     // Each master of a Redis Cluster has its own functions.
     for (const client::Url& master : overview.servers)
@@ -168,7 +171,7 @@ class LiveImport {
       copied_objects_.insert(code);
     }
     ASHLAR_TRY_ASSIGN(const auto indexes,
-                      choose_indexes(source_.objects().indexes, options_.copies_indexes, note));
+                      choose_indexes(source_.objects().indexes, copies_indexes_, note));
     refused_indexes_ = 0;
     for (const IndexInfo& index : indexes) {
       if (copied_objects_.contains(format_index_line(index))) continue;
@@ -205,7 +208,7 @@ class LiveImport {
     ASHLAR_TRY(out.flush());
     // Spares later openings the replay of the WAL.
     if (!session_.is_remote()) ASHLAR_TRY(session_.backend().flush());
-    return left_out + refused_indexes_ == 0;
+    return left_out + refused_indexes_ == 0 && !source_.unread.has_parts();
   }
 
   Result<bool> verify() {
@@ -239,7 +242,7 @@ class LiveImport {
                                : human_count(report.different, "differs", "differ")));
       if (unread > 0) out.note(human_count(unread, "key", "keys") + " could not be compared");
     }
-    return report.different + unread == 0;
+    return report.different + unread == 0 && !source_.unread.has_parts();
   }
 
   Session& session_;
@@ -252,6 +255,7 @@ class LiveImport {
   std::unique_ptr<KeyWriter> writer_;
   std::vector<std::unique_ptr<KeyWriter>> library_writers_;  // empty unless the target is Redis
   std::set<std::string> copied_objects_;
+  bool copies_indexes_ = true;  // Redis has none
   uint64_t refused_indexes_ = 0;
 };
 
@@ -265,6 +269,7 @@ void note_whether_followable(const migrate::RedisSource::Options& options, const
   migrate::ServerDataset source(
       options.url, live_connection_options(options.tls.get(), options.url.options.timeout),
       options.allows_stale, ignore_note);
+  source.require_primary();
   const Result<migrate::Overview> overview = source.inspect();
   const Status status =
       overview.ok() ? migrate::ChangeWatch::probe(source, *overview) : overview.status();

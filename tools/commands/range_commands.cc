@@ -3,8 +3,10 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 
 #include "base/key_prefix.h"
+#include "base/key_space.h"
 #include "base/try.h"
 #include "tools/commands/command.h"
 #include "tools/commands/hints.h"
@@ -39,47 +41,76 @@ std::string range_end(const Arguments& arguments) {
   return end;
 }
 
-void note_server_keys_with(Session& session, std::string_view prefix) {
-  note_server_keys(session, prefix, end_of_prefix(prefix));
+// The part of [from, to) that a listing with a limit covers.
+Result<StoredRange> covered_range(Database& db, StoredRange range, const RangeOptions& options) {
+  if (options.limit == UINT64_MAX) return range;
+  uint64_t count = 0;
+  const EntryRange entries = db.range(range.from, range.to, options);
+  for (const Entry& entry : entries) {
+    if (++count == options.limit) (options.reverse ? range.from : range.to) = entry.key;
+  }
+  ASHLAR_TRY(entries.status());
+  return range;
 }
 
 // False when there was nothing to print.
-Outcome print_entries(const Output& out, const EntryRange& entries) {
-  bool any = false;
+Outcome print_entries(Session& session, const EntryRange& entries, StoredRange range,
+                      const RangeOptions& options) {
+  uint64_t count = 0;
   for (const auto& [key, value] : entries) {
     if (interrupted()) return interrupted_error();
-    out.entry(key, value);
-    any = true;
+    session.out().entry(key, value);
+    if (++count == options.limit) (options.reverse ? range.from : range.to) = key;
   }
   ASHLAR_TRY(entries.status());
-  return any;
+  if (options.limit > 0) ASHLAR_TRY(require_only_entries(session, range.from, range.to));
+  return count > 0;
 }
 
 Outcome keys(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(const RangeOptions options, range_options(arguments));
-  const auto found = session.db().keys(argument_or_empty(arguments, 0), options);
-  bool any = false;
-  for (const std::string_view key : found) {
+  const std::string prefix(argument_or_empty(arguments, 0));
+  const auto entries = session.db().keys(prefix, options);
+  ASHLAR_TRY(entries.status());
+  ASHLAR_TRY_ASSIGN(const StoredRange range,
+                    covered_range(session.db(), {prefix, end_of_prefix(prefix)}, options));
+  std::deque<std::string> others;  // in the listing's order, and no more than it can show
+  ASHLAR_TRY(
+      session.backend().for_each_skipped_name(range.from, range.to, [&](std::string_view name) {
+        others.emplace(options.reverse ? others.begin() : others.end(), name);
+        if (others.size() > options.limit) others.pop_back();
+        return !interrupted() && (options.reverse || others.size() < options.limit);
+      }));
+  uint64_t count = 0;
+  for (auto entry = entries.begin(); count < options.limit; ++count) {
     if (interrupted()) return interrupted_error();
-    session.out().key(key);
-    any = true;
+    if (entry != entries.end() &&
+        (others.empty() || (*entry < others.front()) != options.reverse)) {
+      session.out().key(*entry);
+      ++entry;
+    } else if (others.empty() || !entries.status().ok()) {
+      break;
+    } else {
+      session.out().key(others.front());
+      others.pop_front();
+    }
   }
-  ASHLAR_TRY(found.status());
-  note_server_keys_with(session, argument_or_empty(arguments, 0));
-  return any;
+  ASHLAR_TRY(entries.status());
+  note_other_databases(session, range.from, range.to);
+  return count > 0;
 }
 
 Outcome range(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(const RangeOptions options, range_options(arguments));
-  const std::string end = range_end(arguments);
-  note_server_keys(session, arguments[0], end);
-  return print_entries(session.out(), session.db().range(arguments[0], end, options));
+  const StoredRange bounds{arguments[0], range_end(arguments)};
+  return print_entries(session, session.db().range(bounds.from, bounds.to, options), bounds,
+                       options);
 }
 
 Outcome prefix(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(const RangeOptions options, range_options(arguments));
-  note_server_keys_with(session, arguments[0]);
-  return print_entries(session.out(), session.db().prefix(arguments[0], options));
+  return print_entries(session, session.db().prefix(arguments[0], options),
+                       {arguments[0], end_of_prefix(arguments[0])}, options);
 }
 
 // The limits of the console's tree, in src/web/key_tree.cc.
@@ -131,7 +162,7 @@ Outcome prefixes(Session& session, const Arguments& arguments) {
     session.out().result(fmt::format("{}\t{}", encode_argument(name), count), json);
   }
   if (branches.empty()) session.hint("there are no further prefixes; 'keys' lists single keys");
-  note_server_keys_with(session, start);
+  ASHLAR_TRY(require_only_entries(session, start, end_of_prefix(start)));
   return !branches.empty();
 }
 
@@ -139,8 +170,14 @@ Outcome prefixes(Session& session, const Arguments& arguments) {
 Result<uint64_t> count_of(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(QueryText query, parse_query("count", argument_or_empty(arguments, 0)));
   if (!query.has_filter && query.options.plan.empty()) {
-    ASHLAR_TRY_ASSIGN(const uint64_t keys, session.db().count(query.prefix));
-    note_server_keys_with(session, query.prefix);
+    ASHLAR_TRY_ASSIGN(uint64_t keys, session.db().count(query.prefix));
+    const std::string end = end_of_prefix(query.prefix);
+    ASHLAR_TRY(session.backend().for_each_skipped_name(query.prefix, end, [&](std::string_view) {
+      ++keys;
+      return !interrupted();
+    }));
+    if (interrupted()) return interrupted_error();
+    note_other_databases(session, query.prefix, end);
     return std::min(keys - std::min(keys, query.options.skip), query.options.limit);
   }
   QueryWatch watch("count");

@@ -14,6 +14,7 @@
 #include "tools/input/words.h"
 #include "types/elements.h"
 #include "types/function_libraries.h"
+#include "types/server_keys.h"
 
 namespace ashlar::tools {
 namespace {
@@ -22,7 +23,14 @@ namespace {
 constexpr std::size_t kCollectionLineBytes = std::size_t{64} << 10;
 // Quotes, a comma, and a share of a score or an id.
 constexpr std::size_t kSyntaxBytesPerText = 16;
-constexpr uint64_t kKeysSearchedForNote = 100'000;
+
+Status not_shown(redis::Key key) {
+  return {StatusCode::kWrongType,
+          fmt::format("the result would lack the {}, which only ashlar-server reads; 'serverkeys' "
+                      "lists such keys, an export as JSON Lines has them, and 'find' takes only "
+                      "documents",
+                      redis::key_text(key))};
+}
 
 Status write_line(const JsonLine& line, OutputFile& output) {
   if (interrupted()) return interrupted_error();
@@ -109,11 +117,25 @@ void note_left_out_libraries(Session& session) {
   }
 }
 
-void note_server_keys(Session& session, std::string_view from, std::string_view to) {
-  if (!session.backend().may_have_server_keys(from, to, kKeysSearchedForNote)) return;
-  session.out().note(
-      "note: ashlar-server's collections and its databases 1 to 15 are not shown; "
-      "'serverkeys' lists them");
+void note_other_databases(Session& session, std::string_view from, std::string_view to) {
+  if (!session.backend().has_other_databases(from, to)) return;
+  session.out().note("note: this is database 0; 'serverkeys' lists the keys of databases 1 to 15");
+}
+
+Status require_only_entries(Session& session, std::string_view from, std::string_view to) {
+  Status refusal;
+  ASHLAR_TRY(session.backend().for_each_skipped_name(from, to, [&](std::string_view name) {
+    refusal = not_shown({0, name});
+    return false;
+  }));
+  note_other_databases(session, from, to);
+  return refusal;
+}
+
+Status require_no_server_keys(Backend& db, std::string_view prefix) {
+  return db.for_each_server_key(prefix, Backend::Detail::kSize, [](const ServerKey& found) {
+    return Result<bool>(not_shown(found.key));
+  });
 }
 
 Outcome list_server_keys(Session& session, const Arguments& arguments) {

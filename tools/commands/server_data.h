@@ -16,9 +16,12 @@ namespace ashlar::tools {
 Status export_server_keys(Backend& db, std::string_view prefix, OutputFile& output,
                           const std::function<void()>& on_key);
 
-// Tells the user that a listing of [from, to) has left such keys out. It looks at a bounded number
-// of keys, and also gives the note if these do not settle the question.
-void note_server_keys(Session& session, std::string_view from, std::string_view to);
+// Tells the user if the databases 1 to 15 have keys in [from, to).
+void note_other_databases(Session& session, std::string_view from, std::string_view to);
+// For a listing of entries, which also gets that note. kWrongType if it skips a key of [from, to).
+Status require_only_entries(Session& session, std::string_view from, std::string_view to);
+// For an export that can hold only entries. kWrongType if any database has such a key.
+Status require_no_server_keys(Backend& db, std::string_view prefix);
 
 // The command `serverkeys`.
 Outcome list_server_keys(Session& session, const Arguments& arguments);

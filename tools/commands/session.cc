@@ -163,7 +163,7 @@ Status Session::connect(const Target& server) {
   }
   ASHLAR_TRY(connected.status());
   database_ = *std::move(connected);
-  backend_ = std::make_unique<on_server::RemoteBackend>(*database_, pool);
+  backend_ = std::make_unique<on_server::RemoteBackend>(*database_, pool, server);
   return {};
 }
 

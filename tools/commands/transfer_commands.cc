@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "base/job_keys.h"
-#include "base/key_prefix.h"
 #include "base/try.h"
 #include "tools/commands/command.h"
 #include "tools/commands/destination.h"
@@ -146,6 +145,7 @@ ImportReport report_with_left_out(const Importer& importer, const EntrySource& s
   if (const LeftOut* const left_out = source.left_out()) {
     for (const std::string& line : left_out->lines()) note(line);
     report.bad += left_out->key_count();
+    report.lacks_parts = report.lacks_parts || left_out->has_parts();
   }
   return report;
 }
@@ -176,7 +176,7 @@ Outcome import_redis(Session& session, const Arguments& arguments) {
   report_import(session.out(), report, options, false, elapsed);
   ASHLAR_TRY(status);
   ASHLAR_TRY_ASSIGN(const uint64_t refused, import_indexes(session, arguments, source->indexes()));
-  return report.bad + refused == 0;
+  return report.bad + refused == 0 && !report.lacks_parts;
 }
 
 Outcome import_url(Session& session, const Arguments& arguments) {
@@ -214,6 +214,9 @@ Outcome import(Session& session, const Arguments& arguments) {
                                  "entries");
   ASHLAR_TRY_ASSIGN(auto unchecked,
                     open_source(raw_input(*input), std::move(source_options), note));
+  if (arguments[0].ends_with(".aof"))  // such as an empty one
+    return Status::invalid_argument(
+        fmt::format("{} is part of an AOF; {}", input->name(), kAofAdvice));
   ASHLAR_TRY_ASSIGN(const auto source,
                     check_source(std::move(unchecked),
                                  check_options(session, arguments, options, input->name())));
@@ -224,16 +227,10 @@ Outcome import(Session& session, const Arguments& arguments) {
   const milliseconds elapsed = bar->elapsed();
   bar.reset();
   const ImportReport report = report_with_left_out(importer, *source, note);
-  if (source->is_aof_base() || belongs_to_aof(arguments[0])) {
-    note(
-        fmt::format("warning: {} is part of a Redis AOF or lies beside one, so its data may be "
-                    "stale or incomplete; {}",
-                    input->name(), kAofAdvice));
-  }
   report_import(session.out(), report, options, source->makes_keys(), elapsed);
   ASHLAR_TRY(status);
   ASHLAR_TRY_ASSIGN(const uint64_t refused, import_indexes(session, arguments, source->indexes()));
-  return report.bad + refused == 0;
+  return report.bad + refused == 0 && !report.lacks_parts;
 }
 
 Result<uint64_t> export_entries(Backend& db, std::string_view prefix,
@@ -274,6 +271,7 @@ Result<uint64_t> export_lines(Session& session, std::string_view prefix, OutputF
 
 Result<uint64_t> export_table(Session& session, std::string_view prefix, CsvStyle style,
                               OutputFile& output, ProgressBar& bar) {
+  ASHLAR_TRY(require_no_server_keys(session.backend(), prefix));
   const Output out(output);
   FieldTable table(out, style, /*is_typed=*/true);
   uint64_t expiring = 0;
@@ -293,11 +291,10 @@ Result<uint64_t> export_table(Session& session, std::string_view prefix, CsvStyl
     session.out().note(fmt::format("note: a table omits the expiry of {}; JSON Lines keep it",
                                    human_count(expiring, "entry", "entries")));
   }
-  note_server_keys(session, prefix, end_of_prefix(prefix));
   return done;
 }
 
-// An export to a file starts again if a node's failure ends its snapshot.
+// An export to a file starts again if it was not one snapshot.
 constexpr int kExportAttempts = 3;
 
 Result<uint64_t> export_snapshot(Session& session, const Arguments& arguments, RowFormat format,
@@ -306,7 +303,7 @@ Result<uint64_t> export_snapshot(Session& session, const Arguments& arguments, R
   const CsvStyle style = {.delimiter = format == RowFormat::kTsv ? '\t' : ',',
                           .guards_formulas = !arguments.has("--no-guard")};
   uint64_t done = 0;
-  ASHLAR_TRY(session.backend().in_one_snapshot([&]() -> Status {
+  ASHLAR_TRY(session.backend().in_one_snapshot(prefix, [&]() -> Status {
     ASHLAR_TRY_ASSIGN(done, format == RowFormat::kLines
                                 ? export_lines(session, prefix, output, bar)
                                 : export_table(session, prefix, style, output, bar));
@@ -384,7 +381,8 @@ std::vector<Command> transfer_commands() {
            "  import redis://127.0.0.1:6379\n"
            "copies a running Redis or Valkey (also rediss:// and unix:///PATH), with expiry "
            "times,\n"
-           "and names what it leaves out. The exit code is 1 if that includes whole keys.\n"
+           "and names what it leaves out. The exit code is 1 if that includes keys or their "
+           "parts.\n"
            "  import dump.rdb\n"
            "does the same for a dump file, which is checked before any key is stored.\n"
            "  import redis://127.0.0.1:6379 --follow --verify\n"
@@ -405,7 +403,7 @@ std::vector<Command> transfer_commands() {
            "meanwhile, in the form that import reads. FILE appears when it is complete.\n"
            "Collections and the keys of ashlar-server's other databases follow the plain entries.\n"
            "The endings .csv and .tsv choose a table with a column for each field, which omits\n"
-           "expiry times and collections. The ending .json chooses an array, and .gz compresses.",
+           "expiry times, and fails at such keys. .json chooses an array, and .gz compresses.",
        .maximum_words = 1,
        .options = {{"--prefix", "P", "only keys that begin with P"},
                    {"--format", "FORMAT", "jsonl, csv or tsv (by the ending of FILE, else jsonl)"},

@@ -1,6 +1,7 @@
 #include "tools/import/aof_files.h"
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 
 #include "tools/import/document_keys.h"
@@ -18,6 +19,18 @@ bool holds_aof(const std::filesystem::path& folder) {
   for (std::filesystem::directory_iterator entry(folder, error), end; entry != end;
        entry.increment(error)) {
     if (has_aof_name(entry->path().native())) return true;
+  }
+  return false;
+}
+
+bool has_aof_since(const std::filesystem::path& folder, std::filesystem::file_time_type time) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(folder, error), end; entry != end;
+       entry.increment(error)) {
+    if (!has_aof_name(entry->path().native())) continue;
+    if (entry->is_directory(error) ? has_aof_since(entry->path(), time)
+                                   : entry->last_write_time(error) >= time)
+      return true;
   }
   return false;
 }
@@ -45,6 +58,17 @@ bool belongs_to_aof(const std::string& path) {
   if (has_aof_name(path)) return true;
   const std::filesystem::path place = std::filesystem::path(".") / path;
   return holds_aof(ends_with_any(path, {".rdb", ".rdb.gz"}) ? place.parent_path() : place);
+}
+
+bool has_newer_aof(const std::string& path, int64_t saved_at_s) {
+  using namespace std::chrono;
+  if (!ends_with_any(path, {".rdb", ".rdb.gz"})) return false;
+  std::error_code ignored;
+  auto saved = std::filesystem::last_write_time(path, ignored);
+  if (saved_at_s > 0 && saved_at_s < UINT32_MAX)
+    saved = std::min<decltype(saved)>(saved,
+                                      file_clock::from_sys(sys_seconds(seconds(saved_at_s + 1))));
+  return has_aof_since((std::filesystem::path(".") / path).parent_path(), saved);
 }
 
 }  // namespace ashlar::tools

@@ -4,6 +4,7 @@
 // commands, they lose each key whose first expiry time has passed, even if it was renewed.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -21,5 +22,9 @@ std::string_view describe_aof_text(std::string_view sample);
 // Whether the path is named like a part of an AOF, is a folder that holds one, or is a dump beside
 // one.
 bool belongs_to_aof(const std::string& path);
+
+// Whether the file is a dump beside an AOF that was written later.
+// `saved_at_s` is the dump's own record of its time, which survives a copy; 0 if there is none.
+bool has_newer_aof(const std::string& path, int64_t saved_at_s);
 
 }  // namespace ashlar::tools

@@ -51,8 +51,6 @@ class EntrySource {
   virtual bool leave_out(redis::Key /*key*/, const Status& /*problem*/) { return false; }
   // What such a source has left out so far; null for any other.
   virtual const LeftOut* left_out() const { return nullptr; }
-  // Whether what was read is the start of a Redis AOF, whose later writes are in other files.
-  virtual bool is_aof_base() const { return false; }
   // The indexes to create once all entries are stored. Their prefixes are those of the source.
   virtual std::vector<IndexInfo> indexes() const { return {}; }
 };

@@ -73,6 +73,7 @@ Status Importer::open_database() {
 
 Status Importer::finish() {
   for (const std::string& line : server_keys_.left_out().lines()) on_note_(line);
+  report_.lacks_parts = server_keys_.left_out().has_parts();
   if (const auto distant = keys_.count_distant_repeats(); distant.ok()) {
     report_.replaced += *distant;
     report_.overwritten -= std::min(report_.overwritten, *distant);

@@ -29,6 +29,7 @@ struct ImportReport {
   uint64_t imported = 0;  // written, and as durable as the database's setting says
   uint64_t expired = 0;   // left out: they had expired already
   uint64_t bad = 0;
+  bool lacks_parts = false;  // as LeftOut::has_parts()
   uint64_t unqueryable = 0;  // imported, and JSON, but not documents to queries and indexes
   uint64_t replaced = 0;     // imported over an earlier line with the same key
   uint64_t overwritten = 0;  // imported over an older entry; counted if the source makes keys

@@ -46,7 +46,7 @@ Result<std::vector<IndexInfo>> choose_indexes(const Result<std::vector<IndexInfo
     }
   }
   if (!unwanted.empty()) {
-    on_note(fmt::format("warning: indexes are left out: {}; --with-indexes carries them",
+    on_note(fmt::format("warning: indexes are left out: {}; export --with-indexes carries them",
                         fmt::join(unwanted, ", ")));
   }
   return chosen;

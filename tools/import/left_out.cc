@@ -25,12 +25,14 @@ void LeftOut::add_key(const std::string& what, redis::Key key) {
 
 void LeftOut::add_part(const std::string& what, redis::Key key, uint64_t count) {
   if (on_key_) on_key_(key);
+  has_parts_ = true;
   add_other(what, redis::key_text(key), count);
 }
 
 void LeftOut::clear() {
   seen_ = {};
   key_count_ = 0;
+  has_parts_ = false;
   groups_.clear();
 }
 

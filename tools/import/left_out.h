@@ -34,6 +34,8 @@ class LeftOut {
   void clear();
 
   uint64_t key_count() const { return key_count_; }
+  // Whether add_part() was called.
+  bool has_parts() const { return has_parts_; }
   // One for each reason, with its count and examples.
   std::vector<std::string> lines() const;
 
@@ -46,6 +48,7 @@ class LeftOut {
   std::function<void(redis::Key key)> on_key_;
   RepeatedKeys seen_;
   uint64_t key_count_ = 0;
+  bool has_parts_ = false;
   std::map<std::string, Group> groups_;
 };
 

@@ -11,6 +11,7 @@
 #include "base/hex.h"
 #include "base/limits.h"
 #include "base/try.h"
+#include "tools/format/units.h"
 #include "tools/import/aof_files.h"
 #include "tools/import/left_out.h"
 #include "tools/input/interrupt.h"
@@ -93,7 +94,10 @@ class RdbSource final : public EntrySource {
     return true;
   }
   const LeftOut* left_out() const override { return &left_out_; }
-  bool is_aof_base() const override { return is_aof_base_; }
+  // Whether an AOF has later writes than the dump in that file. For the end of the reading.
+  bool is_outdated(const std::string& path) const {
+    return is_aof_base_ || has_newer_aof(path, saved_at_s_);
+  }
   bool has_checksum() const { return has_checksum_; }
 
  private:
@@ -162,8 +166,9 @@ class RdbSource final : public EntrySource {
       input_.byte();
     } else if (opcode == kProperty) {
       const std::string name = input_.string();
-      if (input_.string() == "1" && (name == "aof-base" || name == "aof-preamble"))
-        is_aof_base_ = true;
+      const std::string value = input_.string();
+      if (name == "ctime") saved_at_s_ = parse_integer(value).value_or(0);
+      if (value == "1" && (name == "aof-base" || name == "aof-preamble")) is_aof_base_ = true;
     } else if (opcode == kModuleData) {
       left_out_.add_other("data of modules outside keys, such as search indexes",
                           rdb::skip_module_data(input_));
@@ -220,6 +225,7 @@ class RdbSource final : public EntrySource {
   LeftOut left_out_;
   bool has_checksum_ = false;
   bool is_aof_base_ = false;
+  int64_t saved_at_s_ = 0;
 
   bool is_in_key_ = false;
   JsonLine entry_;  // without its content
@@ -236,7 +242,11 @@ Result<bool> check_whole(const std::shared_ptr<TextInput>& file) {
   for (bool has_more = true; has_more;) {
     ASHLAR_TRY_ASSIGN(has_more, source.next(&read));
   }
-  return source.has_checksum();
+  if (!source.is_outdated(file->name())) return source.has_checksum();
+  return Status::invalid_argument(
+      fmt::format("{} is part of a Redis AOF or lies beside a newer one, so it lacks the later "
+                  "writes; {}. To import a dump as it is, copy it to another folder",
+                  file->name(), kAofAdvice));
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/job_keys.h"
 #include "base/try.h"
 #include "remote/cluster_token.h"
 
@@ -112,6 +113,13 @@ class FeedWatch final : public ChangeWatch {
     Feed feed{database};
     ASHLAR_TRY_ASSIGN(feed.token, newest_token(feed));
     feeds_.push_back(std::move(feed));
+    if (database != 0) return {};
+    // Other feeds skip the records of jobs. A user that may not read them copies none.
+    Feed jobs{database, std::string(kJobKeyPrefix)};
+    const Result<std::string> token = newest_token(jobs);
+    if (token.status().is(StatusCode::kInvalidArgument)) return {};
+    ASHLAR_TRY_ASSIGN(jobs.token, token);
+    feeds_.push_back(std::move(jobs));
     return {};
   }
 
@@ -134,11 +142,13 @@ class FeedWatch final : public ChangeWatch {
  private:
   struct Feed {
     int database = 0;
+    std::string prefix{};
     std::string token{};
     std::unique_ptr<client::Connection> link{};
   };
 
-  Result<Reply> call(Feed& feed, const client::Words& words) const {
+  Result<Reply> call(Feed& feed, client::Words words) const {
+    if (!feed.prefix.empty()) words.insert(words.end(), {"PREFIX", feed.prefix});
     if (feed.link == nullptr || !feed.link->is_usable()) {
       client::Url url = source_.url();
       url.database = feed.database;

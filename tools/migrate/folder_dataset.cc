@@ -42,10 +42,13 @@ class FolderDataset final : public Dataset {
     return [this, database, from = std::string()]() mutable -> Result<std::optional<Names>> {
       Names names;
       ASHLAR_TRY(with_store(db_, nullptr, [&](redis::Store& store) {
-        return store.for_each_key(database, from, "", [&](std::string_view name) {
-          names.emplace_back(name);
-          return names.size() < kFolderPageItems;
-        });
+        return store.for_each_key(
+            database, from, "",
+            [&](std::string_view name) {
+              names.emplace_back(name);
+              return names.size() < kFolderPageItems;
+            },
+            /*visits_jobs=*/true);
       }));
       if (names.empty()) return std::optional<Names>();
       from = names.back() + '\0';

@@ -93,6 +93,7 @@ Status KeyCopier::try_copy(int database, std::span<const std::string> names, boo
   for (const std::string& name : std::exchange(absent_, {})) {
     ASHLAR_TRY(writer_.erase({database, name}));
     entries_.push_back(entry_of_deletion({database, name}));
+    if (has_deadlines_) entries_.push_back(entry_of_deadline({database, name}, 0));
   }
   return writer_.commit();
 }
@@ -155,6 +156,8 @@ Status KeyCopier::write(int database, CopiedKey& copy, Backlog::Clock::duration 
   }
   batch_weight_ += weight;
   entries_.push_back(entry_of_value(key, stored));
+  has_deadlines_ = has_deadlines_ || expires_at_ms != 0;
+  if (has_deadlines_) entries_.push_back(entry_of_deadline(key, stored.expires_at_ms));
   backlog_.note_weight(key, copy.type, weight);
   // No source reports what consumer groups do. Reading them takes round trips of their own.
   if (copy.type == redis::KeyType::kStream)

@@ -64,6 +64,7 @@ class KeyCopier {
   bool is_draining_ = false;
   std::set<std::string> due_at_end_;
   std::set<std::string, std::less<>> absent_;  // the names of which the source has shown nothing
+  bool has_deadlines_ = false;  // until a key has one, the ledger needs no entries for them
   LedgerEntries entries_;
   std::optional<std::string> written_key_;
   uint64_t batch_weight_ = 0;

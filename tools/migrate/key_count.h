@@ -13,6 +13,7 @@ struct KeyCount {
   // False for an estimate, and for Redis, which also counts expired keys until it deletes them. It
   // does not delete them on a replica or under CLIENT PAUSE.
   bool is_exact = true;
+  bool may_hide_keys = false;  // by the user's rules, and no exact count tells whether it does
 };
 
 // Asks INFO and DBSIZE, which share nothing with SCAN. A server that refuses both counts as empty.

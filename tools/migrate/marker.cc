@@ -33,6 +33,12 @@ LedgerEntry entry_of_value(redis::Key key, const KeyDigest& digest) {
   return entry_of_intent(key) | std::max(value & kEntryValueMask, kDeletionBits + 1);
 }
 
+LedgerEntry entry_of_deadline(redis::Key key, double expires_at_ms) {
+  key.database += redis::kDatabaseCount;
+  if (expires_at_ms == 0) return entry_of_deletion(key);
+  return entry_of_value(key, {.content = hash_key(std::to_string(expires_at_ms))});
+}
+
 Marker Marker::parse(std::string_view bytes) {
   std::size_t at = 0;
   for (int line = 0; line < kMarkerLines; ++line, ++at) {
@@ -63,6 +69,12 @@ void keep_latest_entries(LedgerEntries* entries) {
 bool has_entry(const LedgerEntries& sorted, LedgerEntry value) {
   return std::ranges::binary_search(sorted, value) ||
          std::ranges::binary_search(sorted, intent_of(value));
+}
+
+std::optional<LedgerEntry> find_value(const LedgerEntries& sorted, LedgerEntry entry) {
+  const auto found = std::ranges::upper_bound(sorted, intent_of(entry));
+  if (found == sorted.end() || intent_of(*found) != intent_of(entry)) return std::nullopt;
+  return *found;
 }
 
 }  // namespace ashlar::tools::migrate

@@ -23,6 +23,9 @@ LedgerEntry entry_of_value(redis::Key key, const KeyDigest& digest);
 // Stands for any value of the key.
 LedgerEntry entry_of_intent(redis::Key key);
 LedgerEntry entry_of_deletion(redis::Key key);
+// A key's expiry time has an entry of its own, as the value of a key in a database that does not
+// exist. It tells a key that was deleted from one that has expired. 0 cancels an earlier one.
+LedgerEntry entry_of_deadline(redis::Key key, double expires_at_ms);
 
 // Three lines, and then the entries in the order of their writes, each in 8 bytes, little-endian.
 struct Marker {
@@ -39,5 +42,7 @@ std::string encode_entries(std::span<const LedgerEntry> entries);
 void keep_latest_entries(LedgerEntries* entries);
 // Whether `sorted` has the value's entry, or an intent for its key.
 bool has_entry(const LedgerEntries& sorted, LedgerEntry value);
+// The first entry of the same key as `entry`, unless it is an intent or there is none.
+std::optional<LedgerEntry> find_value(const LedgerEntries& sorted, LedgerEntry entry);
 
 }  // namespace ashlar::tools::migrate

@@ -1,15 +1,12 @@
 #include "tools/migrate/redis_import.h"
 
-#include <fmt/format.h>
-
+#include <algorithm>
 #include <utility>
 
 #include "base/limits.h"
 #include "base/try.h"
-#include "tools/format/units.h"
 #include "tools/import/index_lines.h"
 #include "tools/input/interrupt.h"
-#include "tools/migrate/key_count.h"
 
 namespace ashlar::tools::migrate {
 
@@ -26,8 +23,11 @@ Result<std::unique_ptr<RedisSource>> RedisSource::open(Options options) {
                     survey_source(kept.url, source->connection_options_, kept.allows_stale,
                                   kept.on_note, &objects, &source->left_out_));
   source->libraries_ = std::move(objects.libraries);
-  ASHLAR_TRY_ASSIGN(source->indexes_,
-                    choose_indexes(objects.indexes, kept.copies_indexes, kept.on_note));
+  ASHLAR_TRY_ASSIGN(source->indexes_, choose_indexes(objects.indexes, true, kept.on_note));
+  // A job describes the keys by their old names.
+  if (!kept.key_prefix.empty())
+    std::erase_if(source->survey_.key_spaces, std::mem_fn(&KeySpace::is_of_jobs));
+  ASHLAR_TRY_ASSIGN(source->first_count_, count_keys(source->survey_, source->connection_options_));
   for (const KeySpace& space : source->survey_.key_spaces) source->total_keys_ += space.keys;
   source->unsurveyed_keys_ = source->left_out_.key_count();
   return source;
@@ -71,6 +71,7 @@ Status RedisSource::read_key() {
     }
   }
   if (copy_) ++read_keys_;
+  if (copy_ && copy_->expires_at_ms) ++expiring_keys_;
   offset_ = 0;
   return {};
 }
@@ -80,14 +81,12 @@ Status RedisSource::step() const {
   return interrupted() ? interrupted_error() : Status();
 }
 
-Status RedisSource::check_key_count() const {
-  ASHLAR_TRY_ASSIGN(const KeyCount counted, count_keys(survey_, connection_options_));
+Status RedisSource::check_key_count() {
+  ASHLAR_TRY_ASSIGN(KeyCount counted, count_keys(survey_, connection_options_));
+  counted.keys = std::min(counted.keys, first_count_.keys);
+  counted.lasting = std::min(counted.lasting, first_count_.lasting);
   const uint64_t found = read_keys_ + left_out_.key_count() - unsurveyed_keys_;
-  if (counted.keys <= found) return {};
-  options_.on_note(
-      fmt::format("warning: the source counts {} but has listed {}; the others were created "
-                  "meanwhile, have expired, or are hidden from this user's SCAN",
-                  human_count(counted.keys, "key", "keys"), human_count(found)));
+  note_unlisted_keys(counted, {found, found - expiring_keys_}, &left_out_);
   return {};
 }
 

@@ -12,6 +12,7 @@
 #include "net/tls.h"
 #include "tools/import/entry_source.h"
 #include "tools/import/left_out.h"
+#include "tools/migrate/key_count.h"
 #include "tools/migrate/key_reader.h"
 #include "tools/migrate/survey.h"
 
@@ -27,7 +28,6 @@ class RedisSource final : public EntrySource {
     std::shared_ptr<const net::TlsContext> tls;
     std::string key_prefix;
     bool allows_stale = false;  // a replica without a link to its primary
-    bool copies_indexes = false;
     // Of a key that SCAN lists twice, either copy may be stored last.
     bool allows_any_order = false;
     OnNote on_note;
@@ -52,8 +52,8 @@ class RedisSource final : public EntrySource {
   // Into copy_, which is null at the end.
   Status read_key();
   Status step() const;
-  // Warns if the source counts more keys than it has listed.
-  Status check_key_count() const;
+  // Notes the keys that the source has counted before and after the copy, but has not listed.
+  Status check_key_count();
   Status take_entry(JsonLine* entry);
 
   const Options options_;
@@ -69,6 +69,8 @@ class RedisSource final : public EntrySource {
   std::unique_ptr<CopiedKey> copy_;
   uint64_t offset_ = 0;  // the elements of copy_ that were handed out
   uint64_t read_keys_ = 0;
+  uint64_t expiring_keys_ = 0;  // of those
+  KeyCount first_count_;
   uint64_t total_keys_ = 0;
   uint64_t unsurveyed_keys_ = 0;  // in databases that are left out
   bool has_read_all_keys_ = false;

@@ -53,7 +53,7 @@ Result<Overview> ServerDataset::inspect() {
 Status ServerDataset::describe_server(const client::Url& server, Overview* overview) const {
   ASHLAR_TRY_ASSIGN(const auto connection, client::Connection::open(server, options_));
   const client::Words commands[] = {
-      {"INFO", "server"}, {"INFO", "cluster"}, {"INFO", "commandstats"}};
+      {"INFO", "server"}, {"INFO", "cluster"}, {"INFO", "commandstats"}, {"INFO", "replication"}};
   ASHLAR_TRY_ASSIGN(const std::vector<Reply> infos, connection->pipeline(commands));
   if (client::error_kind(infos[0]) == client::ErrorKind::kNoPermission)
     return Status::invalid_argument("the user of " + server.place() + " needs the right +info");
@@ -66,6 +66,12 @@ Status ServerDataset::describe_server(const client::Url& server, Overview* overv
     return {};
   } else if (connection->is_cluster()) {
     return {};
+  }
+  if (needs_primary_ && info_field(infos[3], "role") == "slave") {
+    return Status::busy(
+        server.place() + " is a replica, which may lag without knowing it; follow its primary, " +
+        printable(info_field(infos[3], "master_host") + ":" + info_field(infos[3], "master_port")) +
+        ", or add --source-allow-stale");
   }
   overview->incarnation += info_field(infos[0], "run_id");
   overview->swaps += info_field(infos[2], "cmdstat_swapdb");

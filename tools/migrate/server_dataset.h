@@ -23,6 +23,10 @@ class ServerDataset final : public Dataset {
   Result<std::string> read_range(redis::Key key, uint64_t offset, uint64_t bytes) override;
   Result<KeyCount> count() override;
 
+  // From now on inspect() fails with kBusy for a replica, unless stale data is allowed: a quiet
+  // replica may still lack any number of writes.
+  void require_primary() { needs_primary_ = !allows_stale_; }
+
   const client::Url& url() const { return url_; }
   const client::ConnectionOptions& options() const { return options_; }
   // As of the last inspect().
@@ -43,6 +47,7 @@ class ServerDataset final : public Dataset {
   const client::Url url_;
   const client::ConnectionOptions options_;
   const bool allows_stale_;
+  bool needs_primary_ = false;
   const OnNote on_note_;
   Survey survey_;
   ServerObjects objects_;

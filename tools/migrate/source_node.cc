@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/job_keys.h"
 #include "base/try.h"
 
 namespace ashlar::tools::migrate {
@@ -35,6 +36,7 @@ Result<std::unique_ptr<SourceNode>> SourceNode::open(const KeySpace& space,
 
 Result<std::vector<std::string>> SourceNode::scan() {
   client::Words command{"SCAN", cursor_.value_or("0"), "COUNT", kScanCount};
+  if (space_.is_of_jobs) command.insert(command.end(), {"MATCH", std::string(kJobKeyPrefix) + "*"});
   if (space_.scans_all_shards) command.emplace_back("ALLSHARDS");
   ASHLAR_TRY_ASSIGN(Reply reply, connection_->call(command));
   if (reply.items.size() != 2 || reply.items[0].text.empty()) return unexpected("SCAN", reply);

@@ -21,8 +21,7 @@ constexpr int kMostProbedDatabases = 4096;
 constexpr uint64_t kMaximumPrimarySilenceSeconds = 15;
 
 // For a user without INFO. Asks for one database after another, until there is none.
-Result<std::vector<KeySpace>> probed_databases(client::Connection& connection, client::Url url,
-                                               const OnNote& on_note) {
+Result<std::vector<KeySpace>> probed_databases(client::Connection& connection, client::Url url) {
   std::vector<KeySpace> found;
   while (true) {
     ASHLAR_TRY_ASSIGN(const Reply size, connection.call({"DBSIZE"}));
@@ -33,10 +32,10 @@ Result<std::vector<KeySpace>> probed_databases(client::Connection& connection, c
     ASHLAR_TRY_ASSIGN(const Reply selected,
                       connection.call({"SELECT", std::to_string(url.database)}));
     if (client::error_kind(selected) == client::ErrorKind::kNoPermission) {
-      on_note(
-          fmt::format("warning: the user may run neither INFO nor SELECT {0}, so databases "
-                      "from {0} on are not copied",
-                      url.database));
+      return Status::invalid_argument(fmt::format(
+          "the user may run neither INFO nor SELECT {}, so keys of other databases would be "
+          "missed; allow one of them, or end the URL with /0 for database 0 alone",
+          url.database));
     }
     if (client::is_error(selected)) return found;
   }
@@ -44,8 +43,7 @@ Result<std::vector<KeySpace>> probed_databases(client::Connection& connection, c
 
 Result<std::vector<IndexInfo>> find_ashlar_indexes(client::Connection& connection) {
   ASHLAR_TRY_ASSIGN(const Reply listed, connection.call({"ASH.INDEX", "LIST"}));
-  if (client::is_error(listed) && client::error_kind(listed) != client::ErrorKind::kUnknownCommand)
-    return unexpected("ASH.INDEX LIST", listed);
+  if (client::is_error(listed)) return unexpected("ASH.INDEX LIST", listed);
   return remote::indexes_in(listed);
 }
 
@@ -66,14 +64,13 @@ Status find_server_objects(client::Connection& connection, const OnNote& on_note
 }
 
 Result<std::vector<KeySpace>> databases_of(const client::Url& url,
-                                           const client::ConnectionOptions& options,
-                                           const OnNote& on_note) {
+                                           const client::ConnectionOptions& options) {
   ASHLAR_TRY_ASSIGN(const auto connection, client::Connection::open(url, options));
   // A server that is still loading, for example, lists only some of its keys.
   ASHLAR_TRY_ASSIGN(const Reply scanned, connection->call({"SCAN", "0", "COUNT", "1"}));
   if (scanned.items.size() != 2) return unexpected("SCAN", scanned);
   ASHLAR_TRY_ASSIGN(const Reply info, connection->call({"INFO", "keyspace"}));
-  if (!info.text.starts_with("# Keyspace")) return probed_databases(*connection, url, on_note);
+  if (!info.text.starts_with("# Keyspace")) return probed_databases(*connection, url);
   std::vector<KeySpace> usable;
   for (KeySpace& space : listed_databases(info.text, url)) {
     const int database = space.url.database;
@@ -128,11 +125,10 @@ Status add_migration_target(const client::Url& target, const SlotSet& slots,
 }
 
 Result<Survey> survey_servers(const std::vector<client::Url>& servers,
-                              const client::ConnectionOptions& options, const OnNote& on_note,
-                              LeftOut* left_out) {
+                              const client::ConnectionOptions& options, LeftOut* left_out) {
   Survey survey;
   for (const client::Url& server : servers) {
-    ASHLAR_TRY_ASSIGN(const auto spaces, databases_of(server, options, on_note));
+    ASHLAR_TRY_ASSIGN(const auto spaces, databases_of(server, options));
     for (const KeySpace& space : spaces) {
       const std::string name = fmt::format("database {}", space.url.database);
       if (space.is_denied) {
@@ -163,7 +159,7 @@ Result<Survey> survey_redis_cluster(const client::Url& url,
       on_note(fmt::format("warning: a master without slots is not scanned: {}", reached.message()));
     }
   }
-  ASHLAR_TRY_ASSIGN(Survey survey, survey_servers(servers, options, on_note, left_out));
+  ASHLAR_TRY_ASSIGN(Survey survey, survey_servers(servers, options, left_out));
   survey.layout_fingerprint = layout.fingerprint;
   for (const auto& [target, slots] : layout.migrations) {
     ASHLAR_TRY(add_migration_target(url_at(url, target), slots, options, &survey));
@@ -185,13 +181,11 @@ std::vector<Reply> ask_for_databases(const std::vector<client::Url>& leaders,
 
 // One SCAN covers all shards, also while they move or split.
 Result<Survey> survey_ashlar_cluster(client::Connection& connection, const client::Url& url,
-                                     const client::ConnectionOptions& options,
-                                     const OnNote& on_note, LeftOut* left_out) {
+                                     const client::ConnectionOptions& options, LeftOut* left_out) {
   ASHLAR_TRY_ASSIGN(const ClusterLayout layout, read_slot_owners(connection, url));
-  ASHLAR_TRY_ASSIGN(const Survey leaders,
-                    survey_servers(layout.masters, options, on_note, left_out));
+  ASHLAR_TRY_ASSIGN(const Survey leaders, survey_servers(layout.masters, options, left_out));
   if (!url.names_database)
-    note_gateway_databases(ask_for_databases(layout.masters, options), on_note);
+    ASHLAR_TRY(require_only_database_0(ask_for_databases(layout.masters, options)));
   KeySpace whole{.url = url, .lists_foreign_keys = true, .scans_all_shards = true};
   for (const KeySpace& space : leaders.key_spaces) whole.keys += space.keys;
   return Survey{{whole}, {}, leaders.parts};
@@ -244,7 +238,7 @@ std::vector<KeySpace> listed_databases(const std::string& info, client::Url url)
   return found;
 }
 
-void note_gateway_databases(const std::vector<Reply>& infos, const OnNote& on_note) {
+Status require_only_database_0(const std::vector<Reply>& infos) {
   std::set<int> databases;
   for (const Reply& info : infos) {
     for (const KeySpace& space : listed_databases(info.text, {}))
@@ -252,14 +246,17 @@ void note_gateway_databases(const std::vector<Reply>& infos, const OnNote& on_no
   }
   databases.erase(0);
   const auto is_known = [](const Reply& info) { return info.text.starts_with("# Databases"); };
+  constexpr const char* kAdvice =
+      "give a gateway's URL, or end this one with /0 for database 0 alone";
   if (!databases.empty()) {
-    on_note(fmt::format("warning: the keys of database {} are left out; give a gateway's URL",
-                        fmt::join(databases, ", ")));
-  } else if (infos.empty() || !std::ranges::all_of(infos, is_known)) {
-    on_note(
-        "note: a node's port has only database 0; if the cluster uses others, give a gateway's "
-        "URL");
+    return Status::invalid_argument(
+        fmt::format("a node's port cannot read the keys of database {}; {}",
+                    fmt::join(databases, ", "), kAdvice));
   }
+  if (!infos.empty() && std::ranges::all_of(infos, is_known)) return {};
+  return Status::busy(fmt::format(
+      "a node's port has only database 0, and INFO did not show whether others have keys; {}",
+      kAdvice));
 }
 
 Result<Survey> survey_source(const client::Url& url, const client::ConnectionOptions& options,
@@ -277,13 +274,26 @@ Result<Survey> survey_source(const client::Url& url, const client::ConnectionOpt
   if (!release.empty()) ASHLAR_TRY(check_peer_release(url.place(), release));
   ASHLAR_TRY_ASSIGN(const bool is_cluster, is_cluster_node(*connection, url));
   ASHLAR_TRY(find_server_objects(*connection, on_note, &objects->libraries, left_out));
-  if (url.database == 0) objects->indexes = find_ashlar_indexes(*connection);
-  if (!is_cluster) {
-    if (!allows_stale) ASHLAR_TRY(check_replica_link(*connection, url));
-    return survey_servers({url}, options, on_note, left_out);
+  // A server reports an unknown command whatever the user's rules are.
+  ASHLAR_TRY_ASSIGN(const Reply probe, client::is_error(info) ? connection->call({"ASH.PATCH"})
+                                                              : Result<Reply>(Reply()));
+  const bool is_ashlar =
+      !release.empty() ||
+      (client::is_error(probe) && client::error_kind(probe) != client::ErrorKind::kUnknownCommand);
+  if (is_ashlar && url.database == 0) objects->indexes = find_ashlar_indexes(*connection);
+  if (!is_cluster && !allows_stale) ASHLAR_TRY(check_replica_link(*connection, url));
+  ASHLAR_TRY_ASSIGN(Survey survey, !is_cluster ? survey_servers({url}, options, left_out)
+                                   : is_ashlar
+                                       ? survey_ashlar_cluster(*connection, url, options, left_out)
+                                       : survey_redis_cluster(url, options, on_note, left_out));
+  survey.is_ashlar = is_ashlar;
+  if (is_ashlar && url.database == 0) {
+    survey.key_spaces.push_back({.url = url,
+                                 .lists_foreign_keys = true,
+                                 .scans_all_shards = is_cluster,
+                                 .is_of_jobs = true});
   }
-  if (release.empty()) return survey_redis_cluster(url, options, on_note, left_out);
-  return survey_ashlar_cluster(*connection, url, options, on_note, left_out);
+  return survey;
 }
 
 Status check_replica_link(client::Connection& connection, const client::Url& url) {

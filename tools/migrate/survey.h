@@ -23,6 +23,7 @@ struct KeySpace {
   // Whether its SCAN rightly lists keys of slots that the server does not own.
   bool lists_foreign_keys = false;
   bool scans_all_shards = false;  // SCAN takes Ashlar's option ALLSHARDS
+  bool is_of_jobs = false;        // only the records of jobs, which Ashlar's SCAN otherwise skips
 };
 
 struct Survey {
@@ -30,6 +31,7 @@ struct Survey {
   std::string layout_fingerprint;    // empty unless it is a Redis Cluster
   std::vector<client::Url> parts{};  // each database of each server that has keys of its own
   std::set<int> denied_databases{};  // have keys, but the user may not select them
+  bool is_ashlar = false;
 };
 
 // What a server has besides keys.
@@ -39,7 +41,8 @@ struct ServerObjects {
 };
 
 // Visits the server, or every master of its cluster.
-//   kInvalidArgument  the login is refused, it is a Sentinel, or Ashlar lacks the URL's database.
+//   kInvalidArgument  the login is refused, it is a Sentinel, Ashlar lacks the URL's database, or
+//                     the other databases cannot be found or reached.
 //   kIoError          a server cannot be reached, or a slot has no master.
 //   kBusy             check_replica_link() fails, and `allows_stale` is false.
 //   kUnsupported      it is an ashlar-server that check_peer_release() refuses.
@@ -50,9 +53,9 @@ Result<Survey> survey_source(const client::Url& url, const client::ConnectionOpt
 // The databases in the reply of INFO keyspace.
 std::vector<KeySpace> listed_databases(const std::string& info, client::Url url);
 
-// A cluster's databases 1 to 15 can be read only through a gateway. Tells who reads from a node's
-// port which of them have keys, by the leaders' replies to INFO databases.
-void note_gateway_databases(const std::vector<client::Reply>& infos, const OnNote& on_note);
+// A cluster's databases 1 to 15 can be read only through a gateway. Fails unless the leaders'
+// replies to INFO databases show that they are empty; with kBusy if a leader has not told.
+Status require_only_database_0(const std::vector<client::Reply>& infos);
 
 // kBusy if the server is a replica that is not known to follow its primary.
 Status check_replica_link(client::Connection& connection, const client::Url& url);

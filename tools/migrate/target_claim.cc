@@ -16,12 +16,16 @@ namespace {
 
 constexpr std::string_view kReplacing = " replacing";
 
-Status written_by_others(std::string_view what) {
+Status in_use(std::string_view sign) {
   return Status::invalid_argument(fmt::format(
-      "the target has {}, which neither the source nor the import's record has, so the target may "
+      "the target {}, so the target may "
       "be in use; if it is, delete its key {}, and do not import again; otherwise --replace "
       "overwrites or deletes all keys; to repeat a --replace, delete that key first",
-      what, kMarkerKey));
+      sign, kMarkerKey));
+}
+
+Status written_by_others(std::string_view what) {
+  return in_use(fmt::format("has {}, which neither the source nor the import's record has", what));
 }
 
 }  // namespace
@@ -60,6 +64,8 @@ Result<LedgerEntries> TargetClaim::review(const Overview& source) {
                            marker.header.ends_with(fmt::format("{}\n", kReplacing));
   LedgerEntries entries;
   if (!ledger_.is_recording()) return entries;
+  LedgerEntries written;
+  if (marker.entries && !is_taken_ && (!replaces_ || is_repeated)) written = *marker.entries;
   if (marker.entries) std::ranges::sort(*marker.entries);
   InspectedDataset target{target_, {}};
   ASHLAR_TRY_ASSIGN(target.overview, target_.inspect());
@@ -73,6 +79,8 @@ Result<LedgerEntries> TargetClaim::review(const Overview& source) {
     for (const auto& [name, digest] : found) {
       const LedgerEntry entry = entry_of_value({database, name}, digest);
       if (entries.size() < Ledger::kMaximumKeys) entries.push_back(entry);
+      if (digest.expires_at_ms != 0 && entries.size() < Ledger::kMaximumKeys)
+        entries.push_back(entry_of_deadline({database, name}, digest.expires_at_ms));
       const bool is_recorded = marker.entries && has_entry(*marker.entries, entry);
       if (!is_recorded && name.find(kScratchInfix) == std::string::npos) names.push_back(name);
     }
@@ -80,7 +88,33 @@ Result<LedgerEntries> TargetClaim::review(const Overview& source) {
     if (target_.unread.key_count() > 0) return written_by_others("a key that cannot be read");
     return check_unrecorded({source_, source}, database, names, found, marker.entries.has_value());
   }));
+  if (!written.empty() && entries.size() < Ledger::kMaximumKeys)
+    ASHLAR_TRY(check_deleted({source_, source}, std::move(written), entries));
   return entries;
+}
+
+Status TargetClaim::check_deleted(const InspectedDataset& source, LedgerEntries written,
+                                  LedgerEntries found) {
+  keep_latest_entries(&written);  // which sorts them
+  std::ranges::sort(found);
+  std::erase_if(written, [&](LedgerEntry entry) { return find_value(found, entry).has_value(); });
+  if (written.empty()) return {};
+  return source.for_each_batch([&](int database, Names names) -> Status {
+    std::erase_if(names, [&](const std::string& name) {
+      return !find_value(written, entry_of_intent({database, name}));
+    });
+    ASHLAR_TRY_ASSIGN(const KeyDigests lacking,
+                      source.digests(database, names, kHorizonOfLastingFields));
+    for (const auto& [name, digest] : lacking) {
+      const redis::Key key{database, name};
+      // If the source has changed the expiry time since, the copy may have expired.
+      const LedgerEntry deadline = entry_of_deadline(key, digest.expires_at_ms);
+      if (digest.type != redis::KeyType::kNone &&
+          find_value(written, deadline).value_or(entry_of_deadline(key, 0)) == deadline)
+        return in_use("lacks the " + redis::key_text(key) + ", which the import has stored");
+    }
+    return {};
+  });
 }
 
 Status TargetClaim::check_origin(const Overview& source, const std::string& header) {

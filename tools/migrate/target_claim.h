@@ -28,7 +28,8 @@ class TargetClaim {
 
   // Before each scan of both sides. It also refuses a source that has restarted with far fewer keys
   // than the target has, which may then hold the only copy, and a target with a value that neither
-  // the ledger nor the source has. For that it reads all keys of the target.
+  // the ledger nor the source has, or from which others have deleted a key since an earlier run.
+  // For that it reads all keys of the target.
   Status take(const Overview& source);
   // Refuses what take() would, and writes nothing. Returns the entries of the target's keys.
   Result<LedgerEntries> review(const Overview& source);
@@ -43,6 +44,9 @@ class TargetClaim {
   // For keys of the target that the ledger lacks.
   Status check_unrecorded(const InspectedDataset& source, int database, const Names& names,
                           const KeyDigests& found, bool has_ledger);
+  // For keys that the import has written, and that the target now lacks although the source has
+  // them. `written` has the ledger's latest entries, and `found` those of the target's keys.
+  Status check_deleted(const InspectedDataset& source, LedgerEntries written, LedgerEntries found);
   Status check_source();
   Result<bool> has_more_keys_than(uint64_t count);
 

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -12,6 +13,9 @@
 #include <utility>
 
 #include "base/try.h"
+#include "client/url.h"
+#include "env/posix/posix_env.h"
+#include "env/privacy.h"
 #include "tools/format/json_text.h"
 #include "tools/output/database_files.h"
 
@@ -35,10 +39,15 @@ std::filesystem::path behind_links(std::filesystem::path path) {
 }
 
 // Null, with errno set, if there is something of that name. It allows no more than the one that it
-// is to replace.
-std::FILE* create_new(const std::string& path, const std::filesystem::file_status& replaced) {
+// is to replace, nor than the database, which for a server shuts out other users.
+std::FILE* create_new(const std::string& path, const std::filesystem::file_status& replaced,
+                      const std::string& database) {
+  const Privacy privacy = Privacy::of(*real_env(), database);
   const auto mode = exists(replaced) ? static_cast<mode_t>(replaced.permissions()) : mode_t{0666};
-  const int descriptor = open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+  const mode_t denied = client::is_url(database) ? S_IRWXO : privacy.denied();
+  const int descriptor =
+      open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode & ~denied);
+  if (descriptor >= 0) privacy.apply(path);
   return descriptor < 0 ? nullptr : fdopen(descriptor, "wb");
 }
 
@@ -75,7 +84,8 @@ Result<std::unique_ptr<OutputFile>> OutputFile::open(const std::string& path,
       target.starts_with(kOpenFiles) ||
       (std::filesystem::exists(found) && !std::filesystem::is_regular_file(found));
   std::string part = in_place ? "" : fmt::format("{}.{:08x}.part", target, std::random_device()());
-  std::FILE* const file = in_place ? std::fopen(path.c_str(), "abe") : create_new(part, found);
+  std::FILE* const file =
+      in_place ? std::fopen(path.c_str(), "abe") : create_new(part, found, database);
   if (file == nullptr) return write_error(path);
   return std::unique_ptr<OutputFile>(
       new OutputFile(file, in_place ? path : target, std::move(part)));

@@ -21,9 +21,9 @@ using remote::Words;
 
 class RemoteBackend final : public Backend {
  public:
-  // `server` is the endpoint of `database`.
-  RemoteBackend(Database& database, std::shared_ptr<Server> server)
-      : Backend(database), server_(std::move(server)) {}
+  // `server` is the endpoint of `database`, and was made with `target`.
+  RemoteBackend(Database& database, std::shared_ptr<Server> server, remote::Settings target)
+      : Backend(database), server_(std::move(server)), target_(std::move(target)) {}
 
   Result<uint64_t> del(const std::set<std::string>& keys) override;
   Result<Explanation> explain(std::string_view prefix, std::string_view filter,
@@ -37,13 +37,14 @@ class RemoteBackend final : public Backend {
   Status flush() override { return {}; }
 
   // In remote_export.cc.
-  Status in_one_snapshot(const std::function<Status()>& read) override;
+  Status in_one_snapshot(std::string_view prefix, const std::function<Status()>& read) override;
   Status for_each_entry(std::string_view prefix, const VisitEntry& visit) override;
   Status for_each_server_key(std::string_view prefix, Detail detail,
                              const VisitServerKey& visit) override;
   Result<std::vector<std::string>> libraries() override;
-  bool may_have_server_keys(std::string_view from, std::string_view to,
-                            uint64_t most_keys) override;
+  Status for_each_skipped_name(std::string_view from, std::string_view to,
+                               const std::function<bool(std::string_view)>& visit) override;
+  bool has_other_databases(std::string_view from, std::string_view to) override;
 
   // In remote_key_writer.cc.
   Result<std::unique_ptr<KeyWriter>> open_key_writer() override;
@@ -53,6 +54,7 @@ class RemoteBackend final : public Backend {
   Result<std::shared_ptr<Link>> current_link() const;
 
   const std::shared_ptr<Server> server_;
+  const remote::Settings target_;
 };
 
 }  // namespace ashlar::tools::on_server

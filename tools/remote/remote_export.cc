@@ -4,10 +4,11 @@
 #include <algorithm>
 #include <functional>
 #include <iterator>
-#include <numeric>
 #include <utility>
 
+#include "api/database_internals.h"
 #include "base/try.h"
+#include "connect/connected_database.h"
 #include "remote/paged_cursor.h"
 #include "remote/server_errors.h"
 #include "tools/backend/server_groups.h"
@@ -92,7 +93,6 @@ std::vector<Request> page_requests(const KeyPages& pages) {
 
 // Adds the expiry times of fields to the last page of each hash.
 Status read_deadlines(Link& link, std::span<ListedKey> keys) {
-  using enum client::ErrorKind;
   std::vector<Request> requests;
   std::vector<KeyPages::Page*> asked;
   for (ListedKey& key : keys) {
@@ -102,11 +102,8 @@ Status read_deadlines(Link& link, std::span<ListedKey> keys) {
   }
   if (asked.empty()) return {};
   ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, link.exchange(std::move(requests)));
-  if (client::error_kind(replies.front()) == kNoPermission)
-    link.note("note: the user may not run HPEXPIRETIME, so hash fields lose their expiry times");
   for (std::size_t i = 0; i < asked.size(); ++i) {
-    const client::ErrorKind kind = client::error_kind(replies[i]);
-    if (kind == kNoPermission || kind == kWrongType) continue;
+    if (client::error_kind(replies[i]) == client::ErrorKind::kWrongType) continue;
     ASHLAR_TRY(link.status_of(replies[i]));
     if (replies[i].items.size() != asked[i]->elements.size()) return remote::unexpected_reply();
     auto field = asked[i]->elements.begin();
@@ -219,21 +216,18 @@ Result<bool> visit_listing(Link& link, int database, KeyListing listing, Backend
   }
 }
 
-// Those of 1 to 15 that have keys. A URL that names one of them stands for that one alone.
+// Those of 1 to 15 that may have keys. A URL that names one of them stands for that one alone.
 Result<std::vector<int>> other_databases(Link& link) {
   std::vector<int> databases;
   if (link.is_cluster() || link.database() != 0) return databases;
-  // INFO does not describe a transaction's snapshot.
-  if (link.is_gateway() && link.in_transaction()) {
-    databases.resize(redis::kDatabaseCount - 1);
-    std::iota(databases.begin(), databases.end(), 1);
-    return databases;
-  }
-  ASHLAR_TRY_ASSIGN(
-      const Reply info,
-      link.call({.words = {"INFO", "keyspace"}, .is_repeatable = true}, Link::Scope::kOutside));
+  const Result<Reply> info =
+      link.call({.words = {"INFO", "keyspace"}, .is_repeatable = true}, Link::Scope::kOutside);
+  // INFO does not describe a transaction's snapshot, so it serves only a user who may not SELECT.
+  const bool takes_all =
+      (!info.ok() || link.in_transaction()) && link.in_database(1, [] { return Status(); }).ok();
+  if (!takes_all) ASHLAR_TRY(info.status());
   for (int database = 1; database < redis::kDatabaseCount; ++database) {
-    if (info.text.find(fmt::format("\ndb{}:", database)) != std::string::npos)
+    if (takes_all || info->text.contains(fmt::format("\ndb{}:", database)))
       databases.push_back(database);
   }
   return databases;
@@ -257,29 +251,51 @@ std::string after_empty_key() {
   return {'\0'};
 }
 
-// Whether [from, to) may have a collection, or there is a string in [from, strings_to).
-bool may_have_keys(Link& link, const std::string& from, const std::string& to,
-                   const std::optional<std::string>& strings_to, uint64_t most_keys) {
-  std::vector<Request> requests = {long_read(
-      {"ASH.RANGE", from, to, "LIMIT", "1", "COLLECTIONS", "WITHIN", std::to_string(most_keys)})};
-  if (strings_to)
-    requests.push_back(long_read({"ASH.RANGE", from, *strings_to, "LIMIT", "1", "KEYSONLY"}));
-  const auto replies = link.exchange(std::move(requests), Link::Scope::kOutside);
-  return replies.ok() && std::ranges::any_of(*replies, [](const Reply& reply) {
-           // ERR says that WITHIN is exceeded.
-           return redis::is_generic(client::error_kind(reply)) ||
-                  (reply.items.size() == 2 && !reply.items[1].items.empty());
-         });
+// Empty if INFO does not tell.
+std::string last_commit_of(Server& server) {
+  const auto link = server.lease().value_or(nullptr);
+  if (link == nullptr) return {};
+  return migrate::info_field(link->call(long_read({"INFO", "replication"})).value_or(Reply()),
+                             "master_repl_offset");
+}
+
+// A node's port has no snapshot of several shards, but the change feed shows whether one was
+// needed.
+Status read_unless_changed(remote::Settings cluster, std::string_view prefix,
+                           const std::function<Status()>& read) {
+  cluster.is_for_cli = false;  // for one feed of all shards
+  const auto pool = std::make_shared<Server>(cluster);
+  ASHLAR_TRY_ASSIGN(const auto db,
+                    sharing::connect_through([pool] { return pool; }, cluster.url.to_string(), {}));
+  ASHLAR_TRY_ASSIGN(ChangeFeed feed, db->changes({.prefix = std::string(prefix)}));
+  ASHLAR_TRY(read());
+  const auto change = feed.next(std::chrono::milliseconds(0));
+  if (!change.status().is(StatusCode::kNotFound)) ASHLAR_TRY(change.status());
+  if (change.ok() && !*change) return {};
+  return Status::conflict(
+      "keys have changed during the export, and a node's port has no snapshot of all shards; give "
+      "a gateway's URL, or stop the writers");
 }
 
 }  // namespace
 
-Status RemoteBackend::in_one_snapshot(const std::function<Status()>& read) {
+Status RemoteBackend::in_one_snapshot(std::string_view prefix,
+                                      const std::function<Status()>& read) {
+  if (DatabaseInternals::bound(db_) != nullptr) return read();
   ASHLAR_TRY_ASSIGN(auto link, current_link());
-  const bool needs_snapshot = link->is_gateway() && !link->in_transaction();
-  link.reset();
-  if (!needs_snapshot) return read();
-  ASHLAR_TRY(db_.begin_transaction({.isolation = Isolation::kSnapshot, .read_only = true}));
+  const bool is_gateway = link->is_gateway();
+  if (std::exchange(link, nullptr)->is_cluster()) return read_unless_changed(target_, prefix, read);
+  const Status begun =
+      db_.begin_transaction({.isolation = Isolation::kSnapshot, .read_only = true});
+  if (remote::refuses_command(begun)) {
+    // Without any commit meanwhile, the pages are of one moment too.
+    const std::string before = is_gateway ? "" : last_commit_of(*server_);
+    if (!before.empty()) ASHLAR_TRY(read());
+    if (!before.empty() && last_commit_of(*server_) == before) return {};
+    return Status::invalid_argument(
+        "during writes, an export needs a snapshot; give the user +ash.begin +ash.rollback");
+  }
+  ASHLAR_TRY(begun);
   Status status = read();
   (void)db_.rollback();
   return status;
@@ -308,21 +324,25 @@ Status RemoteBackend::for_each_server_key(std::string_view prefix, Detail detail
     return {};
   };
   ASHLAR_TRY(visit_database(0));
-  if (link->is_cluster()) {
-    migrate::note_gateway_databases(ask_for_databases(*link),
-                                    [&](const std::string& note) { link->note(note); });
-  }
-  const Result<std::vector<int>> others = other_databases(*link);
-  if (others.status().is(StatusCode::kInvalidArgument)) {
-    link->note(
-        fmt::format("note: the databases 1 to 15 are left out: {}", others.status().message()));
+  if (!goes_on) return {};
+  const bool needs_all = !target_.url.names_database;
+  if (link->is_cluster() && needs_all)
+    return migrate::require_only_database_0(ask_for_databases(*link));
+  const auto visit_others = [&]() -> Status {
+    ASHLAR_TRY_ASSIGN(const std::vector<int> others, other_databases(*link));
+    for (const int database : others) {
+      if (goes_on)
+        ASHLAR_TRY(link->in_database(database, [&] { return visit_database(database); }));
+    }
     return {};
-  }
-  ASHLAR_TRY(others.status());
-  for (const int database : *others) {
-    if (goes_on) ASHLAR_TRY(link->in_database(database, [&] { return visit_database(database); }));
-  }
-  return {};
+  };
+  Status status = visit_others();
+  if (!remote::refuses_command(status)) return status;
+  if (!needs_all) return {};
+  return Status::invalid_argument(
+      fmt::format("the databases 1 to 15 cannot be read: {}; give the user +select, or end the URL "
+                  "with /0 for database 0 alone",
+                  status.message()));
 }
 
 Result<std::vector<std::string>> RemoteBackend::libraries() {
@@ -343,21 +363,37 @@ Result<std::vector<std::string>> RemoteBackend::libraries() {
   return codes;
 }
 
-bool RemoteBackend::may_have_server_keys(std::string_view from, std::string_view to,
-                                         uint64_t most_keys) {
+Status RemoteBackend::for_each_skipped_name(std::string_view from, std::string_view to,
+                                            const std::function<bool(std::string_view)>& visit) {
+  ASHLAR_TRY_ASSIGN(const auto link, current_link());
+  std::vector<Words> listings = {{"ASH.RANGE", std::string(from), std::string(to), "COLLECTIONS"}};
+  if (from.empty() && link->database() == 0)
+    listings.insert(listings.begin(), {"ASH.RANGE", "", after_empty_key()});
+  for (Words& words : listings) {
+    const EntryRange names = entry_pages(*link, std::move(words));
+    for (const Entry& entry : names) {
+      if (!visit(entry.key)) return {};
+    }
+    ASHLAR_TRY(names.status());
+  }
+  return {};
+}
+
+bool RemoteBackend::has_other_databases(std::string_view from, std::string_view to) {
   const auto link = current_link().value_or(nullptr);
   if (link == nullptr) return false;
-  const std::string begin(from);
-  const std::string end(to);
-  bool found = may_have_keys(
-      *link, begin, end, from.empty() ? std::optional(after_empty_key()) : std::nullopt, most_keys);
-  if (found) return true;
-  for (const int database : other_databases(*link).value_or(std::vector<int>())) {
-    (void)link->in_database(database, [&] {
-      found = found || may_have_keys(*link, begin, end, end, most_keys);
-      return Status();
-    });
-  }
+  bool found = false;
+  const auto search = [&] {
+    for (const char* const kind : {"KEYSONLY", "COLLECTIONS"}) {
+      if (found) break;
+      const Words words = {"ASH.RANGE", std::string(from), std::string(to), "LIMIT", "1", kind};
+      const Reply page = link->call(long_read(words), Link::Scope::kOutside).value_or(Reply());
+      found = page.items.size() == 2 && !page.items[1].items.empty();
+    }
+    return Status();
+  };
+  for (const int database : other_databases(*link).value_or(std::vector<int>()))
+    (void)link->in_database(database, search);
   return found;
 }
 
