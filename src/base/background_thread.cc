@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/thread_end.h"
 
 namespace ashlar {
 namespace {
@@ -51,7 +52,10 @@ class AsynchronousSignalsBlocked {
 std::thread start_background_thread(std::function<void()> body) {
   // A thread inherits its creator's mask. Setting the mask inside `body` would leave a window.
   const AsynchronousSignalsBlocked blocked;
-  return std::thread(std::move(body));
+  return std::thread([body = std::move(body)]() mutable {
+    ThreadEnd end;
+    std::exchange(body, nullptr)();  // its captures are destroyed first
+  });
 }
 
 }  // namespace ashlar

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/anchor.h"
+#include "base/thread_end.h"
 
 namespace ashlar {
 namespace {
@@ -86,17 +87,14 @@ void give_slot_back() {
   anchor::thread.epoch_slot = nullptr;
 }
 
-struct AtThreadEnd {
-  AtThreadEnd() = default;
-  ~AtThreadEnd() {
-    anchor::thread.epoch_slot_is_lent = true;
-    if (anchor::thread.epoch_depth == 0) give_slot_back();
-  }
-};
+void end_thread() {
+  anchor::thread.epoch_slot_is_lent = true;
+  if (anchor::thread.epoch_depth == 0) give_slot_back();
+}
 
 [[gnu::noinline]] void take_slot() {
   anchor::thread.epoch_slot = Registry::instance().take();
-  if (!anchor::thread.epoch_slot_is_lent) thread_local const AtThreadEnd given_back;
+  if (!anchor::thread.epoch_slot_is_lent) ThreadEnd::call<end_thread>();
 }
 
 }  // namespace

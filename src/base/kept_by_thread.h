@@ -1,6 +1,11 @@
 // An object that each thread keeps from one call to the next.
 #pragma once
 
+#include <cstddef>
+#include <memory>
+
+#include "base/thread_end.h"
+
 namespace ashlar {
 
 // The thread's first call of get() makes the object; it is gone with the thread.
@@ -21,15 +26,19 @@ class KeptByThread {
   struct Kept {
     Object* object = nullptr;
     bool has_ended = false;
-  };
-  struct Owner {
-    Owner() { this_threads().object = &object; }
-    ~Owner() { this_threads() = {.object = nullptr, .has_ended = true}; }
-    Object object{};
+    alignas(Object) std::byte storage[sizeof(Object)]{};
   };
 
   static void make() {
-    if (!this_threads().has_ended) thread_local Owner owner;
+    Kept& kept = this_threads();
+    if (kept.has_ended) return;
+    kept.object = ::new (kept.storage) Object{};
+    ThreadEnd::call<destroy>();
+  }
+  static void destroy() {
+    Kept& kept = this_threads();
+    kept.has_ended = true;
+    std::destroy_at(std::exchange(kept.object, nullptr));
   }
   static Kept& this_threads() {
     thread_local constinit Kept kept{};

@@ -9,6 +9,8 @@
 #include <new>
 #include <utility>
 
+#include "base/thread_end.h"
+
 namespace ashlar {
 
 // `class Object final : public Recycled<Object>`: each thread keeps the memory of the last objects
@@ -28,7 +30,7 @@ class Recycled {
   static void operator delete(void* memory) {
     Spares& spares = this_threads();
     if (spares.count == kMostSpares) return ::operator delete(memory);
-    if (spares.first == nullptr) thread_local const AtThreadEnd freed;
+    if (spares.first == nullptr) ThreadEnd::call<free_spares>();
     ++spares.count;
     spares.first = std::construct_at(static_cast<Spare*>(memory), Spare{spares.first});
   }
@@ -44,16 +46,13 @@ class Recycled {
     Spare* first = nullptr;
     std::size_t count = 0;
   };
-  struct AtThreadEnd {
-    AtThreadEnd() = default;
-    ~AtThreadEnd() {
-      Spares& spares = this_threads();
-      while (spares.first != nullptr) {
-        ::operator delete(std::exchange(spares.first, spares.first->next));
-      }
-      spares.count = kMostSpares;  // whoever is dropped now is not kept
+  static void free_spares() {
+    Spares& spares = this_threads();
+    while (spares.first != nullptr) {
+      ::operator delete(std::exchange(spares.first, spares.first->next));
     }
-  };
+    spares.count = kMostSpares;  // whoever is dropped now is not kept
+  }
   static Spares& this_threads() {
     thread_local constinit Spares spares{};
     return spares;
@@ -103,7 +102,7 @@ struct RecyclingArrayAllocator {
     if (capacity <= spare.capacity || capacity * sizeof(Element) > kMostBytes) {
       return ::operator delete(memory);
     }
-    if (spare.memory == nullptr) thread_local const AtThreadEnd freed;
+    if (spare.memory == nullptr) ThreadEnd::call<free_spares>();
     ::operator delete(std::exchange(spare.memory, memory));
     spare.capacity = capacity;
   }
@@ -118,14 +117,11 @@ struct RecyclingArrayAllocator {
     void* memory = nullptr;
     std::size_t capacity = 0;
   };
-  struct AtThreadEnd {
-    AtThreadEnd() = default;
-    ~AtThreadEnd() {
-      Spare& spare = this_threads();
-      ::operator delete(std::exchange(spare.memory, nullptr));
-      spare.capacity = SIZE_MAX;  // what is dropped now is not kept
-    }
-  };
+  static void free_spares() {
+    Spare& spare = this_threads();
+    ::operator delete(std::exchange(spare.memory, nullptr));
+    spare.capacity = SIZE_MAX;  // what is dropped now is not kept
+  }
   // The same for the call that allocates and the one that frees.
   static std::size_t capacity_for(std::size_t count) {
     return std::bit_ceil(std::max<std::size_t>(count, 4));
