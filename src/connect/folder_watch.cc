@@ -8,6 +8,7 @@
 #include "base/best_effort.h"
 #include "env/process_wide.h"
 #include "env/shared_threads.h"
+#include "env/thread_scheduling.h"
 
 namespace ashlar::sharing {
 
@@ -25,7 +26,7 @@ struct FolderWatch::Pool {
 };
 
 FolderWatch::FolderWatch(std::function<Next()> look)
-    : pool_(process_wide<Pool>()),
+    : pool_(process_wide<Pool>(has_low_priority())),
       look_(std::move(look)),
       queue_(&pool_->workers),
       timer_(&pool_->threads->timers, [this] {

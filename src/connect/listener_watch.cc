@@ -73,7 +73,8 @@ ListenerWatch::ListenerWatch(std::shared_ptr<Poller> poller, int socket)
 Result<std::unique_ptr<ListenerWatch>> ListenerWatch::start(int socket,
                                                             std::function<void()> on_connection) {
   try {
-    std::unique_ptr<ListenerWatch> watch(new ListenerWatch(process_wide<Poller>(), socket));
+    std::unique_ptr<ListenerWatch> watch(
+        new ListenerWatch(process_wide<Poller>(has_low_priority()), socket));
     watch->poller_->add(socket, std::move(on_connection));
     return watch;
   } catch (const std::system_error&) {

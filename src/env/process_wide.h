@@ -13,13 +13,16 @@ namespace ashlar {
 // threads have ended when the library is unloaded, and static destructors may run in any order.
 // A forked child makes its own, and must not release the references that it has inherited.
 //
+// An object that is made for a caller that `is_apart` is shared only with other such callers.
+//
 // Throws what the constructor throws.
 template <typename T>
-std::shared_ptr<T> process_wide() {
+std::shared_ptr<T> process_wide(bool is_apart = false) {
   struct Slot {
     const unsigned forks = watch_forks();
     Mutex mutex;
     std::weak_ptr<T> object;
+    std::weak_ptr<T> apart;
   };
   static std::atomic<Slot*> current{nullptr};
   Slot* slot = current.load();
@@ -30,7 +33,8 @@ std::shared_ptr<T> process_wide() {
   }
   const Locked lock(slot->mutex);
   std::shared_ptr<T> object = slot->object.lock();
-  if (object == nullptr) slot->object = object = std::make_shared<T>();
+  if (object == nullptr && is_apart) object = slot->apart.lock();
+  if (object == nullptr) (is_apart ? slot->apart : slot->object) = object = std::make_shared<T>();
   return object;
 }
 

@@ -8,6 +8,7 @@
 #include "env/lane_priority.h"
 #include "env/process_wide.h"
 #include "env/serial_queue.h"
+#include "env/thread_scheduling.h"
 
 namespace ashlar {
 namespace {
@@ -92,11 +93,11 @@ std::unique_ptr<Executor> SharedThreads::new_executor() {
 }
 
 std::shared_ptr<SharedThreads> process_threads() {
-  return process_wide<ProcessThreads>();
+  return process_wide<ProcessThreads>(has_low_priority());
 }
 
 std::unique_ptr<Executor> new_process_executor() {
-  const std::shared_ptr<ProcessThreads> threads = process_wide<ProcessThreads>();
+  const std::shared_ptr<ProcessThreads> threads = process_wide<ProcessThreads>(has_low_priority());
   return std::make_unique<PooledExecutor>(threads.get(), threads);
 }
 

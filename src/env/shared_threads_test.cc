@@ -152,6 +152,22 @@ TEST(ProcessExecutor, ThreadsTakeTheSchedulingOfTheMainThread) {
   EXPECT_THAT(board.notes, ElementsAre(describe(), describe()));
 }
 
+TEST(ProcessExecutor, ALowPriorityThreadPassesItsPriorityToNoOtherDatabase) {
+  const int own = getpriority(PRIO_PROCESS, 0);
+  std::unique_ptr<Executor> first;
+  std::thread([&] {
+    constexpr int kNobody = 65534;
+    syscall(SYS_setresuid, kNobody, kNobody, kNobody);  // this thread cannot raise a priority
+    EXPECT_EQ(setpriority(PRIO_PROCESS, 0, own + 3), 0);
+    first = new_process_executor();
+  }).join();
+  Board board;
+  const auto second = new_process_executor();
+  second->submit(Lane::kFlush, [&] { board.add(getpriority(PRIO_PROCESS, 0)); });
+  board.wait_for(second.get(), 1);
+  EXPECT_THAT(board.notes, ElementsAre(own));
+}
+
 TEST(ProcessExecutor, IdleLanesUseNoProcessor) {
   Board board;
   const auto executor = new_process_executor();

@@ -32,4 +32,10 @@ std::thread start_shared_thread(std::function<void()> body) {
   });
 }
 
+bool has_low_priority() {
+  const auto is_idle = [](pid_t id) { return syscall(SYS_sched_getscheduler, id) == SCHED_IDLE; };
+  return getpriority(PRIO_PROCESS, 0) > getpriority(PRIO_PROCESS, static_cast<id_t>(getpid())) ||
+         (is_idle(0) && !is_idle(getpid()));
+}
+
 }  // namespace ashlar
