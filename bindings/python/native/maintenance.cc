@@ -14,11 +14,12 @@ auto run_on_database(PyObject* self, Work&& work) {
   return Call::run({connection}, [&] { return work(*connection.database); });
 }
 
-// For work on folders. The connection has no database; it lets the exit wait for the call.
+// For work on folders. The connection has no database; it lets the exit wait for the call. It is
+// not on the stack, because a forked child reuses the stacks of the parent's other threads.
 template <typename Work>
 auto run_on_folder(Work&& work) {
-  Connection connection;
-  return Call::run({connection}, work);
+  const auto connection = std::make_unique<Connection>();
+  return Call::run({*connection}, work);
 }
 
 bool report_progress(uint64_t, uint64_t) {

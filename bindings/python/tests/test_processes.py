@@ -46,6 +46,35 @@ def test_acknowledged_writes_survive_kill_9(target, durability):
             assert db.verify() == []
 
 
+@pytest.mark.parametrize("call", ["ashlar.list_backups(backups)", "ashlar.connect(shared).close()"])
+def test_a_child_exits_that_was_forked_beside_a_call_on_a_folder(tmp_path, call):
+    run_python(f"""
+        import ashlar, os, sys, threading
+        backups, shared, done = sys.argv[1] + "/backups", sys.argv[1] + "/db", threading.Event()
+        with ashlar.open(shared) as db:
+            db.backup(backups)
+
+        def work():
+            while not done.is_set():
+                {call}
+
+        def use_stack(depth=300):
+            return depth and list(map(use_stack, [depth - 1]))
+
+        worker = threading.Thread(target=work)
+        worker.start()
+        try:
+            for _ in range(20):
+                if os.fork() == 0:
+                    heir = threading.Thread(target=use_stack)  # gets the worker's stack
+                    heir.start()
+                    sys.exit(heir.join())
+                assert os.wait()[1] == 0
+        finally:
+            done.set()
+        """, tmp_path)
+
+
 def test_a_forked_child_cannot_use_or_harm_the_parents_database(tmp_path):
     assert run_python("""
         import ashlar, os, sys, threading
