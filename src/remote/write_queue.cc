@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <ranges>
 #include <utility>
 
 #include "api/document_calls.h"
@@ -127,7 +128,7 @@ bool WriteQueue::needs_no_answer(const Call& call) const {
     case Method::kSavepoint:
       return true;
     case Method::kRollbackTo:
-      return std::ranges::find(savepoints_, call.key) != savepoints_.end();
+      return std::ranges::contains(std::views::reverse(savepoints_), call.key);
     default:
       return false;
   }

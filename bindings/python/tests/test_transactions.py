@@ -88,6 +88,22 @@ def test_forgotten_transactions_roll_back(db):
     assert in_threads(db.keys) == [[]]
 
 
+@pytest.mark.modes("guest")
+def test_a_savepoint_for_each_row_takes_linear_time(db):
+    def import_rows(tx, rows):
+        for row in range(rows):
+            tx.savepoint(name := f"row {row:06}")
+            tx[name] = row
+            tx.rollback_to(name)
+
+    def seconds(rows):
+        start = time.process_time()
+        db.transact(lambda tx: import_rows(tx, rows))
+        return time.process_time() - start
+
+    assert seconds(40_000) < 25 * seconds(4000)
+
+
 def test_savepoints(db):
     def begin_on_thread():
         db.begin_transaction()
