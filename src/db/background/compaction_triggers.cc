@@ -95,9 +95,11 @@ void CompactionTriggers::check_idle() {
   pools_.budget.spare_memory().drop();
   memtables_.drop_next_memtable();
   memory_.lend_memtable_memory(0);
-  log_maintenance_.drop_unused_segments();  // may replace the empty memtable
   // The pooled memory of a replaced memtable can be many times a small database's data.
-  if (stored_bytes_of(*views_.current()) < kSmallDatabaseBytes) {
+  const bool is_small = stored_bytes_of(*views_.current()) < kSmallDatabaseBytes;
+  if (is_small) pools_.memtable_memory.trim(0);
+  log_maintenance_.drop_unused_segments();  // may replace the empty memtable, from that pool
+  if (is_small) {
     pools_.memtable_memory.trim(0);
     memory_.update_cache_capacity();
   }
