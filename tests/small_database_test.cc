@@ -82,6 +82,11 @@ class SmallDatabase : public testing::Test {
     for (const std::string& path : sim_.files_below("/db")) all[path] = sim_.contents(path).value();
     return all;
   }
+  uint64_t bytes_without_ballast() {
+    const uint64_t ballast = sim_.contents("/db/log.ballast").value().size();
+    EXPECT_LE(ballast, std::max(192 * kKiB, sim_.used_bytes() / 3));
+    return sim_.used_bytes() - ballast;
+  }
   // The reserve has no header.
   std::string newest_segment() {
     std::string newest;
@@ -112,11 +117,11 @@ TEST_F(SmallDatabase, RestsInSmallFilesAndGrowsAgain) {
   for (const uint64_t budget : {256 * kMiB, uint64_t{Options::kMinimumMemoryBudget}}) {
     options_.memory_budget = budget;
     auto database = open_resting();
-    EXPECT_LE(sim_.used_bytes(), kRestingBytes);
+    EXPECT_LE(bytes_without_ballast(), kRestingBytes);
     ASSERT_OK(write_all(*database, 10'000, 1));
     let_pass(3s);
     EXPECT_GT(sim_.used_bytes(), kMiB);
-    EXPECT_LT(sim_.used_bytes(), 6 * kMiB);
+    EXPECT_LT(bytes_without_ballast(), 6 * kMiB);
     expect_all(*database, 10'000, 1);
     database.reset();
     ASSERT_OK(sim_.remove_tree("/db"));
@@ -129,7 +134,7 @@ TEST_F(SmallDatabase, OccasionalWritesKeepItSmallAndSeldomFlush) {
   for (int version = 1; version <= 100; ++version) {
     ASSERT_OK(database->set(key_of(0), value_of(0, version)));
     let_pass(3s);
-    ASSERT_LE(sim_.used_bytes(), kRestingBytes + 128 * kKiB);
+    ASSERT_LE(bytes_without_ballast(), kRestingBytes + 128 * kKiB);
   }
   EXPECT_LE(database->statistics().flushes - flushes, 8U);
   expect_all(*database, 1, 100);
@@ -167,7 +172,7 @@ TEST_F(SmallDatabase, ShedsExpiredEntriesThatNobodyReads) {
   let_pass(10s);
   expect_all(*database, 20'000, 0);
   let_pass(20s);
-  EXPECT_LE(sim_.used_bytes(), 448 * kKiB);  // of which the least reserve has 320
+  EXPECT_LE(bytes_without_ballast(), 448 * kKiB);  // of which the least reserve has 320
   EXPECT_EQ(database->get("lasting").value(), "value");
 }
 
@@ -333,7 +338,7 @@ TEST_F(SmallDatabase, TakesItsFullReserveBeforeAFastWriterFillsTheDisk) {
     sim_.set_capacity(gibibytes << 30);
     ASSERT_OK(sim_.remove_tree("/db"));
     const auto database = open_resting();
-    ASSERT_LE(sim_.used_bytes(), kRestingBytes);
+    ASSERT_LE(bytes_without_ballast(), kRestingBytes);
     for (uint64_t room = gibibytes << 30; room > kBytesPerStep; room -= kBytesPerStep) {
       sim_.set_capacity(room);
       let_pass(100ms);

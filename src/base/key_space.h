@@ -46,6 +46,9 @@ inline bool is_server_key(std::string_view stored) {
          stored[2] <= '\x05';
 }
 
+// The receipts of guests' writes (connect/receipts.h).
+inline constexpr std::string_view kReceiptPrefix = "\xff\xff\x0c";
+
 // Whether a set may be stored only once the manifest has kCollectionFormat.
 inline bool needs_collection_format(std::string_view stored, uint64_t expiry) {
   return marks_head(expiry) || is_server_key(stored);

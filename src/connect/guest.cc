@@ -225,12 +225,7 @@ Result<Answer> Guest::run(const Call& call) {
   Call write = call;
   write.write.durability = call.write.durability.value_or(durability_);
   const auto send = [this](const Call& numbered) { return link_->run(0, numbered); };
-  Result<Answer> answer = slots_.send_once(write, slots_.take(), send);
-  // A full disk still takes deletions, but not their receipts.
-  const bool may_only_delete = call.method == Method::kDelete || call.method == Method::kWrite ||
-                               call.method == Method::kDeleteWhere;
-  if (may_only_delete && answer.status().is(StatusCode::kNoSpace)) return send(write);
-  return answer;
+  return slots_.send_once(write, slots_.take(), send);
 }
 
 rpc::Scan Guest::scan(const Call& call) {

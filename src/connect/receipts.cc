@@ -5,13 +5,13 @@
 #include "api/database_internals.h"
 #include "base/coding.h"
 #include "base/format_version.h"
+#include "base/key_space.h"
 #include "connect/wire.h"
 #include "types/format_record.h"
 
 namespace ashlar::sharing {
 namespace {
 
-constexpr std::string_view kReceiptPrefix = "\xff\xff\x0c";
 constexpr uint64_t kReceiptFormat = 5;
 static_assert(kReceiptFormat <= kNewestFormatOfReads);  // [FMT-3] A change feed enables receipts.
 constexpr std::chrono::hours kReceiptLifetime{24};

@@ -137,7 +137,8 @@ Status Engine::write_format(uint64_t version) {
   VersionEdit edit;
   edit.has_collection_format = version == kCollectionFormat;
   if (version > kBaselineFormat) edit.raised_format = version;
-  Status written = versions_.apply(std::move(edit), {}, memory_.publisher());
+  Status written =
+      scheduler_.run_with_ballast([&] { return versions_.apply(edit, {}, memory_.publisher()); });
   if (written.is(StatusCode::kNoSpace)) health_.note_write_failure(written);
   ASHLAR_TRY(written);
   const bool is_upgrade = version > creator_format();

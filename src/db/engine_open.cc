@@ -121,6 +121,7 @@ Engine::Engine(const std::string& path, const Options& options, Env& env,
                   commits_, jobs_, damage_},
                  [this] {
                    triggers_.schedule_expiry_check();
+                   static_cast<void>(log_.writer()->restore_ballast());  // for larger SSTables
                    if (log_maintenance_.can_shrink()) triggers_.schedule_idle_check();
                  }),
       log_maintenance_({context_, health_, tasks_, pools_.plan, versions_, views_, memory_,
@@ -251,6 +252,7 @@ Status Engine::open_folder(uint64_t log_limit, Role role) {
     limit_deferral(kMaximumDeferral);
   } else {
     start_background_work();
+    space_search_.keep_room_for_opening();
   }
   return {};
 }
@@ -409,6 +411,8 @@ Status Engine::close_log() {
   const Status closed = writer.close();
   if (!closed.ok()) return writer.durable() < writer.end() ? closed : Status();
   note_end_of_log();
+  const uint64_t ballast = log_maintenance_.ballast_plan().closed_file_bytes(writer.room_bytes());
+  writer.leave_ballast(log_maintenance_.plans_ballast() ? ballast : 0);
   log_.archive_rest();
   return {};
 }

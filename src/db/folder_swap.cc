@@ -78,8 +78,7 @@ class FolderSwap {
     ASHLAR_TRY(env_.remove_tree(join_path(from, kRetainedFolderName)));
     ASHLAR_TRY_ASSIGN(const auto entries, env_.list(from));
     for (const DirectoryEntry& entry : entries) {
-      const bool is_ours = parse_file_name(entry.name) || entry.name == kLogRingName ||
-                           entry.name == kNewLogRingName;
+      const bool is_ours = parse_file_name(entry.name) || is_unnumbered_log_file(entry.name);
       if (!is_ours || entry.is_directory) continue;
       ASHLAR_TRY(env_.rename(join_path(from, entry.name), join_path(to, entry.name)));
     }

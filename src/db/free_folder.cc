@@ -81,8 +81,7 @@ Result<Remains> look_at(Env& env, const std::string& folder, const DirectoryEntr
   if (entry.is_directory) return Remains::kForeign;
   if (entry.name == kLockFileName) return look_at_lock(env, path);
   if (!parsed) {
-    const bool is_ours = entry.name == kLogRingName || entry.name == kNewCurrentFileName ||
-                         entry.name == kNewLogRingName;
+    const bool is_ours = is_unnumbered_log_file(entry.name) || entry.name == kNewCurrentFileName;
     return is_ours ? Remains::kOfCreation : Remains::kForeign;
   }
   return look_at_numbered(env, path, *parsed);

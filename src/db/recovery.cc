@@ -175,7 +175,10 @@ Status Recovery::resume_log(const LogEnd& end) {
 }
 
 Status Recovery::start_log(const LogEnd& end) {
-  ASHLAR_TRY(log_.start(end, commits_.last_sequence() + 1, log_maintenance_.small_log_bytes()));
+  const uint64_t ballast_bytes =
+      log_maintenance_.plans_ballast() ? log_maintenance_.ballast_plan().table_job_bytes : 0;
+  ASHLAR_TRY(log_.start(end, commits_.last_sequence() + 1, log_maintenance_.small_log_bytes(),
+                        ballast_bytes));
   log_maintenance_.attach();
   return {};
 }

@@ -14,27 +14,39 @@ namespace {
 // Counts the bytes of the files that share a size limit. Threads: any.
 class MemoryQuota {
  public:
-  explicit MemoryQuota(uint64_t limit_bytes)
-      : limit_bytes_(limit_bytes), free_bytes_(limit_bytes) {}
+  explicit MemoryQuota(uint64_t limit_bytes) : limit_bytes_(limit_bytes) {}
 
   Status take(uint64_t bytes) {
-    uint64_t available = free_bytes_.load();
-    while (available >= bytes) {
-      if (free_bytes_.compare_exchange_weak(available, available - bytes)) return {};
+    for (uint64_t used = used_bytes_; bytes <= free_beside(used);) {
+      if (used_bytes_.compare_exchange_weak(used, used + bytes)) return {};
     }
     return Status::no_space(describe_full());
   }
-  void give_back(uint64_t bytes) { free_bytes_ += bytes; }
+  void give_back(uint64_t bytes) { used_bytes_ -= bytes; }
+  // Returns the argument for repay().
+  uint64_t overdraw(uint64_t more_bytes) {
+    const uint64_t wanted = used_bytes_ + limit_bytes_ / 2 + more_bytes;
+    const uint64_t bytes = wanted - std::min(wanted, limit_bytes_);
+    overdrawn_bytes_ += bytes;
+    return bytes;
+  }
+  void repay(uint64_t bytes) { overdrawn_bytes_ -= bytes; }
   uint64_t limit_bytes() const { return limit_bytes_; }
-  uint64_t free_bytes() const { return free_bytes_.load(); }
+  uint64_t free_bytes() const { return free_beside(used_bytes_); }
   std::string describe_full() const {
     return "the database in memory has reached its size limit of " + std::to_string(limit_bytes_) +
            " bytes; delete data, or create it with a higher limit";
   }
 
  private:
+  uint64_t free_beside(uint64_t used_bytes) const {
+    const uint64_t allowed = limit_bytes_ + overdrawn_bytes_;
+    return allowed - std::min(allowed, used_bytes);
+  }
+
   const uint64_t limit_bytes_;
-  std::atomic<uint64_t> free_bytes_;
+  std::atomic<uint64_t> used_bytes_{0};
+  std::atomic<uint64_t> overdrawn_bytes_{0};
 };
 
 // The bytes of one file. Its whole length counts against the quota, but only the parts that were
@@ -212,6 +224,8 @@ class MemoryEnv final : public Env {
   uint64_t free_bytes(const std::string&) override { return quota_->free_bytes(); }
   std::string describe_full_volume(const std::string&) override { return quota_->describe_full(); }
 
+  MemoryQuota& quota() { return *quota_; }
+
   Env& env_for_copies() override { return host_; }
   uint64_t process_memory() override { return host_.process_memory(); }
   unsigned processors() override { return host_.processors(); }
@@ -246,6 +260,14 @@ class MemoryEnv final : public Env {
 };
 
 }  // namespace
+
+Overdraft::Overdraft(Env* memory_env, uint64_t more_bytes) : env_(memory_env) {
+  if (env_ != nullptr) bytes_ = static_cast<MemoryEnv*>(env_)->quota().overdraw(more_bytes);
+}
+
+Overdraft::~Overdraft() {
+  if (env_ != nullptr) static_cast<MemoryEnv*>(env_)->quota().repay(bytes_);
+}
 
 std::unique_ptr<Env> new_memory_env(Env& host, uint64_t size_limit) {
   return std::make_unique<MemoryEnv>(host, size_limit);

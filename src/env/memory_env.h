@@ -17,4 +17,18 @@ inline constexpr std::string_view kMemoryFolder = ":memory:";
 // of `host`, which also gets checkpoints and backups, and must outlive the result.
 std::unique_ptr<Env> new_memory_env(Env& host, uint64_t size_limit);
 
+// While it lives, half of the size limit and `more_bytes` are free, however much the files take.
+// For the work that leads to less data. `memory_env` is from new_memory_env(), or null.
+class Overdraft {
+ public:
+  explicit Overdraft(Env* memory_env, uint64_t more_bytes = 0);
+  ~Overdraft();
+  Overdraft(const Overdraft&) = delete;
+  Overdraft& operator=(const Overdraft&) = delete;
+
+ private:
+  Env* const env_;
+  uint64_t bytes_ = 0;
+};
+
 }  // namespace ashlar

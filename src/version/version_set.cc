@@ -19,12 +19,13 @@ namespace {
 // A manifest that has grown beyond this, and to twice of what it began with, is replaced by one
 // that begins with the whole state.
 constexpr uint64_t kManifestBytesBeforeRestart = 4 << 20;
+constexpr uint64_t kSmallManifestBytes = 8 << 10;
 
 // Or for the file that is to take its place.
 bool is_needed_for_file(std::string_view name) {
   constexpr std::string_view kNew = ".new";
   if (name.ends_with(kNew)) name.remove_suffix(kNew.size());
-  return name == kCurrentFileName || name == kLogRingName;
+  return name == kCurrentFileName || is_unnumbered_log_file(name);
 }
 
 std::shared_ptr<const Partition> make_partition(
@@ -277,7 +278,8 @@ Status VersionSet::start_manifest(const State& state) {
   }
   const uint64_t old = std::exchange(manifest_number_, number);
   manifest_ = std::move(writer).value();
-  manifest_limit_ = std::max(kManifestBytesBeforeRestart, 2 * manifest_->bytes());
+  first_manifest_bytes_ = manifest_->bytes();
+  manifest_limit_ = std::max(kManifestBytesBeforeRestart, 2 * first_manifest_bytes_);
   if (old != 0) (void)env_.remove(path_of(FileType::kManifest, old));
   return {};
 }
@@ -466,6 +468,11 @@ Status VersionSet::make_ready() {
 
 // A writer that failed is gone; a new manifest says what was true before the failed edit.
 Status VersionSet::renew_manifest() {
+  // Old edits would use up the little space that deletions have on a full disk.
+  if (manifest_ && manifest_->bytes() > 2 * first_manifest_bytes_ + kSmallManifestBytes) {
+    const uint64_t free = env_.free_bytes(folder_);
+    if (free > manifest_->bytes() && free < kManifestBytesBeforeRestart) manifest_limit_ = 0;
+  }
   if (manifest_ && manifest_->bytes() <= manifest_limit_) return {};
   return start_manifest(state_);
 }

@@ -137,6 +137,7 @@ class VersionSet {
   State state_;
   std::unique_ptr<ManifestWriter> manifest_;
   uint64_t manifest_number_ = 0;
+  uint64_t first_manifest_bytes_ = 0;
   uint64_t manifest_limit_ = 0;  // bytes from which on it is replaced
   // Files of edits that failed: a crash may still find these, until there is another manifest.
   std::vector<std::pair<FileType, uint64_t>> given_up_;

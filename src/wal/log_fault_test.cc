@@ -299,9 +299,9 @@ TEST_F(LogFaultTest, NothingTakesRoomBeforeTheBallast) {  // [LOG-10]
   const uint64_t used = sim_.used_bytes();
   ASSERT_TRUE(log.writer().lend_ballast());
   EXPECT_FALSE(log.writer().lend_ballast());
-  EXPECT_EQ(sim_.used_bytes(), used - options.ballast_bytes - kLogBlockBytes);
+  EXPECT_EQ(sim_.used_bytes(), used - options.ballast_bytes);
   fill();
-  EXPECT_EQ(sim_.used_bytes(), used - options.ballast_bytes - kLogBlockBytes);
+  EXPECT_EQ(sim_.used_bytes(), used - options.ballast_bytes);
   log.writer().take_back_ballast();
   EXPECT_EQ(sim_.used_bytes(), used);
   EXPECT_TRUE(log.append(10).ok());

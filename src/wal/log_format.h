@@ -59,6 +59,12 @@ inline constexpr uint32_t kSegmentMagic = 0xDB01106A;
 inline constexpr uint32_t kSegmentVersion = 1;
 inline constexpr char kLogRingName[] = "log.ring";
 inline constexpr char kNewLogRingName[] = "log.ring.new";  // until it takes the other's place
+inline constexpr char kBallastName[] = "log.ballast";
+
+// Whether it is a file of the log other than a segment.
+inline bool is_unnumbered_log_file(std::string_view name) {
+  return name == kLogRingName || name == kNewLogRingName || name == kBallastName;
+}
 
 inline constexpr uint64_t log_block_down(uint64_t position) {
   return position & ~(kLogBlockBytes - 1);

@@ -120,17 +120,20 @@ Status create_blank_segment(Env& env, const std::string& folder, uint64_t number
   return built;
 }
 
+Status resize_blank_file(File& file, uint64_t old_bytes, uint64_t bytes) {
+  Status resized = bytes < old_bytes ? file.truncate(bytes) : file.allocate(bytes);
+  if (!resized.ok()) (void)file.truncate(old_bytes);  // a part may have been allocated
+  return resized;
+}
+
 Status resize_blank_segment(Env& env, const std::string& folder, uint64_t number,
                             uint64_t capacity) {
   const FileOptions options{.mode = OpenMode::kReadWrite, .direct = true};
   ASHLAR_TRY_ASSIGN(const std::unique_ptr<File> file,
                     env.open_file(segment_path(folder, number), options));
   ASHLAR_TRY_ASSIGN(const uint64_t old_bytes, file->size());
-  const uint64_t bytes = kLogBlockBytes + capacity;
-  Status resized = bytes < old_bytes ? file->truncate(bytes) : file->allocate(bytes);
-  if (resized.ok()) return file->sync();
-  (void)file->truncate(old_bytes);  // a part may have been allocated
-  return resized;
+  ASHLAR_TRY(resize_blank_file(*file, old_bytes, kLogBlockBytes + capacity));
+  return file->sync();
 }
 
 Status wipe_segment(Env& env, const std::string& folder, uint64_t number) {

@@ -25,7 +25,9 @@ Result<std::unique_ptr<File>> create_segment(Env& env, const std::string& folder
 // been wiped; durable, with its space set aside. After an error it is gone again.
 Status create_blank_segment(Env& env, const std::string& folder, uint64_t number,
                             uint64_t capacity);
-// Gives a blank segment another capacity. After kNoSpace it has the old one.
+// Gives a file that only holds space another size. After kNoSpace it has the old one.
+Status resize_blank_file(File& file, uint64_t old_bytes, uint64_t bytes);
+// The same for the capacity of a blank segment, durably.
 Status resize_blank_segment(Env& env, const std::string& folder, uint64_t number,
                             uint64_t capacity);
 

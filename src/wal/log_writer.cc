@@ -144,6 +144,7 @@ Result<std::unique_ptr<LogWriter>> LogWriter::create(Env& env, std::string folde
 // a smaller ring leaves room for a segment. Once there is room again, both grow as they would have.
 Status LogWriter::open(const LogStart& start, const std::vector<SegmentInfo>& existing) {
   choose_generation(existing);
+  ASHLAR_TRY(remove_if_there(join_path(folder_, kBallastName)));
   const LogOptions wanted = options_;
   small_bytes_ = options_.small_bytes;
   if (options_.reserve_number != 0)
@@ -158,8 +159,10 @@ Status LogWriter::open(const LogStart& start, const std::vector<SegmentInfo>& ex
   } while (opened.is(StatusCode::kNoSpace) && take_less_space());
   segment_bytes_ = options_.segment_bytes;
   options_ = wanted;
-  if (opened.ok() && is_small() && !in_reserve_)
-    static_cast<void>(resize_blank(&reserve_, options_.first_reserve_bytes));
+  const bool has_room =
+      env_.free_bytes(folder_) >= options_.first_reserve_bytes + options_.first_ballast_bytes;
+  if (opened.ok() && is_small() && !in_reserve_ && has_room)
+    static_cast<void>(resize_reserve(options_.first_reserve_bytes));
   return opened;
 }
 
@@ -299,7 +302,10 @@ Status LogWriter::start_at(const LogStart& start, const std::vector<SegmentInfo>
       small_or(options_.prewrite ? std::min(options_.segment_bytes, options_.short_segment_bytes)
                                  : options_.segment_bytes);
   const bool is_last_attempt = options_.ring_bytes <= kSmallestRingBytes;
-  if (!is_last_attempt && env_.free_bytes(folder_) < capacity + kRoomLeftAtOpening)
+  // The ballast also has to hold a flush of what this segment takes.
+  const uint64_t ballast =
+      options_.first_ballast_bytes == 0 ? 0 : options_.first_ballast_bytes + capacity / 4 * 5;
+  if (!is_last_attempt && env_.free_bytes(folder_) < capacity + kRoomLeftAtOpening + ballast)
     return Status::no_space(env_.describe_full_volume(folder_));
   SegmentInfo info{new_file_number_(), generation_, position, capacity, start.next_sequence};
   auto made = create_segment(env_, folder_, info, options_.prewrite && in_place_);
@@ -342,9 +348,7 @@ Status LogWriter::close() {
   ASHLAR_TRY(sync(end()));
   drop_spares();
   drop_next_segment();
-  for (const Blank& kept : {std::exchange(reserve_, {}), std::exchange(ballast_, {})}) {
-    if (kept.number != 0) remove_segment(kept.number);
-  }
+  if (reserve_.number != 0) remove_segment(std::exchange(reserve_, {}).number);
   // All before the end may be released; the log then goes on in the segment that was made ahead.
   if (end() == segment_end_ && next_segment_end_ != 0) enter_next_segment();
   if (end() < segment_end_) {

@@ -42,7 +42,8 @@ struct LogOptions {
   // as long as such writes are small. They begin short then, and grow with what is written without
   // a rest().
   bool prewrite = false;
-  std::size_t ballast_bytes = 0;  // of the file for lend_ballast(), at least
+  std::size_t ballast_bytes = 0;     // of the file for lend_ballast(), at least
+  uint64_t first_ballast_bytes = 0;  // what the first ring and segment leave for it, if they can
   // Released segments are kept for another use, as long as so many of segment_bytes in all.
   std::size_t spare_segments = 2;
   std::size_t small_bytes = 0;  // with which the log begins; see LogWriter::rest()
@@ -124,10 +125,13 @@ class LogWriter {
   Status mark_start();
 
   // Makes all of the log durable and gives back the room that it does not need while no database is
-  // open: the ring, the files kept for later, what the last segment has left. Nothing but durable()
-  // and the destructor may be called afterwards, and nothing at the same time. Errors as for
-  // sync(); room that can't be given back is taken, or used, by the next generation.
+  // open: the ring, the files kept for later, what the last segment has left. Nothing but
+  // durable(), leave_ballast() and the destructor may be called afterwards, and nothing at the same
+  // time. Errors as for sync(); room that can't be given back is taken, or used, by the next
+  // generation.
   Status close();
+  // Sets the size of the ballast for the next opening, as far as there is room.
+  void leave_ballast(uint64_t bytes);
 
   // kIoError, and the log has failed [LOG-7], if a segment that is open for writing was unlinked or
   // replaced, alone or with its folder. Syncs check this by themselves, at most every 10 ms.
@@ -251,10 +255,12 @@ class LogWriter {
   // that, another was made behind it, or none can be made. Errors as for sync().
   Status enter_short_segment();
 
-  // `policy` gives the size of the ballast for a given room_bytes(). It is called whenever a
-  // segment is made or released, with locks held. If that size does not fit now, the first segment
-  // counts as the reserve. To be set before the first append.
-  void set_ballast_policy(std::function<uint64_t(uint64_t room_bytes)> policy);
+  // `policy` gives the size of the ballast for a given room_bytes(), and for the bytes of commits
+  // that the segments can still take. It is called whenever a segment is made or released, with
+  // locks held. If that size does not fit now, the first segment counts as the reserve. To be set
+  // before the first append.
+  using BallastPolicy = std::function<uint64_t(uint64_t room_bytes, uint64_t unwritten_bytes)>;
+  void set_ballast_policy(BallastPolicy policy);
   // Env::free_bytes() and the ballast together.
   uint64_t room_bytes() const;
   // [LOG-10] Gives the ballast its full size. After kNoSpace the caller must not take space.
@@ -385,11 +391,12 @@ class LogWriter {
   Status prepare_from_reserve(uint64_t frame_bytes);
   void keep_reserve();
   void shrink_reserve();
-  Status keep_ballast();
+  Status keep_ballast(uint64_t new_segment_bytes = 0);
   bool lacks_ballast() const;
   Status resize_ballast(uint64_t bytes);
-  Status resize_blank(Blank* blank, uint64_t bytes);
-  void set_blank(Blank* blank, const Blank& value);
+  Status resize_reserve(uint64_t bytes);
+  Status check_room(uint64_t old_bytes, uint64_t bytes) const;
+  void set_reserve(const Blank& value);
   void add_prepared(const SegmentInfo& info, std::unique_ptr<File> file, bool replaces,
                     bool from_reserve);
   Result<std::unique_ptr<File>> make_segment_file(const SegmentInfo& info);
@@ -498,9 +505,10 @@ class LogWriter {
 
   std::mutex prepare_mutex_;  // one prepares a segment at a time; taken before segments_mutex_
   std::atomic<bool> ballast_is_lent_{false};  // changes under prepare_mutex_
+  std::atomic<uint64_t> ballast_bytes_{0};    // the same
   std::atomic<uint64_t> wanted_ballast_bytes_{0};
   std::atomic<uint64_t> deletion_bytes_{0};  // of plan_for_deletions()
-  std::function<uint64_t(uint64_t)> ballast_policy_;
+  BallastPolicy ballast_policy_;
 
   mutable std::mutex segments_mutex_;
   std::vector<std::unique_ptr<Segment>> segments_;  // in the order of the log
@@ -509,9 +517,7 @@ class LogWriter {
   std::vector<uint64_t> unarchived_;                // released, and not in the archive yet
   std::set<uint64_t> shared_;                       // [LOG-13]
   bool can_share_ = true;                           // no link has failed yet
-  // These two change under prepare_mutex_ as well, so either lock suffices to read them.
-  Blank reserve_;
-  Blank ballast_;
+  Blank reserve_;  // changes under prepare_mutex_ as well, so either lock suffices to read it
 };
 
 }  // namespace ashlar

@@ -10,13 +10,12 @@
 
 namespace ashlar {
 
-void LogWriter::set_ballast_policy(std::function<uint64_t(uint64_t room_bytes)> policy) {
+void LogWriter::set_ballast_policy(BallastPolicy policy) {
   ballast_policy_ = std::move(policy);
   // Otherwise each opening on a full disk would fill one more segment with the ballast's space.
-  const uint64_t room = room_bytes();
-  const uint64_t wanted = ballast_policy_(room);
+  const bool lacks_room = restore_ballast().is(StatusCode::kNoSpace);
   const std::lock_guard lock(append_mutex_);
-  in_reserve_ |= wanted > std::max<uint64_t>(room, options_.ballast_bytes);
+  in_reserve_ |= lacks_room;
 }
 
 // Each takes a block [LOG-1]. The steps spare a growing database some resizing. The minimum is the
@@ -30,13 +29,11 @@ void LogWriter::plan_for_deletions(uint64_t count) {
 
 uint64_t LogWriter::room_bytes() const {
   const uint64_t free = env_.free_bytes(folder_);
-  const std::lock_guard lock(segments_mutex_);
-  return free == UINT64_MAX ? free : free + ballast_.bytes;
+  return free == UINT64_MAX ? free : free + ballast_bytes_;
 }
 
-// Under segments_mutex_.
 bool LogWriter::lacks_ballast() const {
-  return ballast_.bytes < std::max<uint64_t>(wanted_ballast_bytes_, minimum_ballast_bytes());
+  return ballast_bytes_ < std::max<uint64_t>(wanted_ballast_bytes_, minimum_ballast_bytes());
 }
 
 // Makes the reserve the next segment, within an Exclusive. kNoSpace if there is none, or it is too
@@ -63,7 +60,7 @@ Status LogWriter::prepare_from_reserve(uint64_t frame_bytes) {
 // Turns its file into that segment. There is no reserve afterwards, even after an error.
 Result<std::unique_ptr<File>> LogWriter::take_reserve(const SegmentInfo& info) {
   const uint64_t reserve = reserve_.number;
-  set_blank(&reserve_, {});
+  set_reserve({});
   Result<std::unique_ptr<File>> file = reuse_segment(env_, folder_, reserve, info);
   if (!file.ok()) {
     remove_segment(reserve);
@@ -77,14 +74,14 @@ Result<std::unique_ptr<File>> LogWriter::take_reserve(const SegmentInfo& info) {
 void LogWriter::keep_reserve() {
   const std::lock_guard prepare_lock(prepare_mutex_);
   if (!keep_ballast().ok() || in_reserve()) return;  // segments come before the reserve
-  if (reserve_.bytes < reserve_bytes()) static_cast<void>(resize_blank(&reserve_, reserve_bytes()));
+  if (reserve_.bytes < reserve_bytes()) static_cast<void>(resize_reserve(reserve_bytes()));
 }
 
-// Gives the ballast and the reserve the sizes of a log that has become small.
+// Gives the ballast and the reserve the sizes of a log that rests.
 void LogWriter::shrink_reserve() {
   keep_reserve();
   const std::lock_guard prepare_lock(prepare_mutex_);
-  if (reserve_.bytes > reserve_bytes()) static_cast<void>(resize_blank(&reserve_, reserve_bytes()));
+  if (reserve_.bytes > reserve_bytes()) static_cast<void>(resize_reserve(reserve_bytes()));
 }
 
 Status LogWriter::renew_reserve(uint64_t commit_bytes, uint64_t kept_ballast_bytes) {
@@ -94,17 +91,27 @@ Status LogWriter::renew_reserve(uint64_t commit_bytes, uint64_t kept_ballast_byt
   if (reserve_.bytes >= least) return {};
   ASHLAR_TRY(resize_ballast(kept_ballast_bytes));
   for (uint64_t bytes = std::max(least, reserve_bytes());; bytes = std::max(least, bytes / 8)) {
-    Status made = resize_blank(&reserve_, bytes);
+    Status made = resize_reserve(bytes);
     if (!made.is(StatusCode::kNoSpace) || bytes == least) return made;
   }
 }
 
 // Under prepare_mutex_. After an error nothing else may take space.
-Status LogWriter::keep_ballast() {
-  const uint64_t wanted = std::max<uint64_t>(ballast_policy_ ? ballast_policy_(room_bytes()) : 0,
-                                             minimum_ballast_bytes());
+Status LogWriter::keep_ballast(uint64_t new_segment_bytes) {
+  uint64_t unwritten = new_segment_bytes;
+  {
+    const std::lock_guard lock(segments_mutex_);
+    unwritten += segments_.back()->info.end() - end() + all_spare_bytes();
+  }
+  const uint64_t wanted = std::max<uint64_t>(
+      ballast_policy_ ? ballast_policy_(room_bytes(), unwritten) : 0, minimum_ballast_bytes());
   wanted_ballast_bytes_ = wanted;
-  return wanted == 0 ? resize_blank(&ballast_, 0) : resize_ballast(wanted);
+  return wanted == 0 && ballast_is_lent_ ? Status() : resize_ballast(wanted);
+}
+
+void LogWriter::leave_ballast(uint64_t bytes) {
+  const std::lock_guard prepare_lock(prepare_mutex_);
+  static_cast<void>(resize_ballast(std::min(bytes, log_block_down(room_bytes()))));
 }
 
 Status LogWriter::restore_ballast() {
@@ -117,43 +124,59 @@ bool LogWriter::has_room_for_sets() {
   return restore_ballast().ok() && prepare_next_segment(0, IfTooSmall::kKeep).ok();
 }
 
-// Under prepare_mutex_.
-Status LogWriter::resize_ballast(uint64_t bytes) {
-  if (ballast_is_lent_) return Status::no_space(folder_ + ": a flush needs what room there is");
-  return resize_blank(&ballast_, bytes);
+// A failing allocation holds all free space for a moment, and would make running jobs fail.
+Status LogWriter::check_room(uint64_t old_bytes, uint64_t bytes) const {
+  if (bytes <= old_bytes || bytes - old_bytes <= env_.free_bytes(folder_)) return {};
+  return Status::no_space(env_.describe_full_volume(folder_));
 }
 
-// Under prepare_mutex_. Creates the file if it is missing, and removes it for a size of 0.
-Status LogWriter::resize_blank(Blank* blank, uint64_t bytes) {
-  const Blank old = *blank;
-  Blank resized{old.number, log_block_up(bytes)};
-  if (resized.bytes == old.bytes) return {};
-  // A failing allocation holds all free space for a moment, and would make running jobs fail.
-  if (resized.bytes > old.bytes && resized.bytes - old.bytes > env_.free_bytes(folder_)) {
-    return Status::no_space(env_.describe_full_volume(folder_));
+// Under prepare_mutex_. Nobody reads the file, so it need not be durable.
+Status LogWriter::resize_ballast(uint64_t bytes) {
+  if (ballast_is_lent_) return Status::no_space(folder_ + ": a flush needs what room there is");
+  const uint64_t old_bytes = ballast_bytes_;
+  if (bytes == old_bytes) return {};
+  ASHLAR_TRY(check_room(old_bytes, bytes));
+  const std::string path = join_path(folder_, kBallastName);
+  if (old_bytes == 0 || bytes == 0) ASHLAR_TRY(remove_if_there(path));
+  if (bytes != 0) {
+    const OpenMode mode = old_bytes == 0 ? OpenMode::kCreate : OpenMode::kReadWrite;
+    auto file = env_.open_file(path, {.mode = mode});
+    if (file.status().is(StatusCode::kNotFound) && old_bytes != 0) {  // somebody has removed it
+      ballast_bytes_ = 0;
+      return resize_ballast(bytes);
+    }
+    ASHLAR_TRY(file.status());
+    ASHLAR_TRY(resize_blank_file(**file, old_bytes, bytes));
   }
-  if (resized.bytes == 0) {
-    remove_segment(std::exchange(resized.number, 0));
-  } else if (old.number == 0) {
-    resized.number = new_file_number_();
-    ASHLAR_TRY(create_blank_segment(env_, folder_, resized.number, resized.bytes));
-  } else {
-    ASHLAR_TRY(resize_blank_segment(env_, folder_, old.number, resized.bytes));
-  }
-  set_blank(blank, resized);
+  ballast_bytes_ = bytes;
   return {};
 }
 
-void LogWriter::set_blank(Blank* blank, const Blank& value) {
+// Under prepare_mutex_. Creates the file if it is missing.
+Status LogWriter::resize_reserve(uint64_t bytes) {
+  Blank resized{reserve_.number, log_block_up(bytes)};
+  if (resized.bytes == reserve_.bytes) return {};
+  ASHLAR_TRY(check_room(reserve_.bytes, resized.bytes));
+  if (resized.number == 0) {
+    resized.number = new_file_number_();
+    ASHLAR_TRY(create_blank_segment(env_, folder_, resized.number, resized.bytes));
+  } else {
+    ASHLAR_TRY(resize_blank_segment(env_, folder_, resized.number, resized.bytes));
+  }
+  set_reserve(resized);
+  return {};
+}
+
+void LogWriter::set_reserve(const Blank& value) {
   const std::lock_guard lock(segments_mutex_);
-  *blank = value;
+  reserve_ = value;
 }
 
 bool LogWriter::lend_ballast() {
   const bool dropped = drop_spares();
   const std::lock_guard prepare_lock(prepare_mutex_);
-  if (ballast_.number == 0 && !dropped) return false;
-  static_cast<void>(resize_blank(&ballast_, 0));
+  if (ballast_bytes_ == 0 && !dropped) return false;
+  static_cast<void>(resize_ballast(0));
   ballast_is_lent_ = true;
   return true;
 }

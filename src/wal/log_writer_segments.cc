@@ -228,7 +228,7 @@ void LogWriter::rest(std::size_t small_bytes) {
   // A failure is met by whoever writes next [LOG-7].
   const std::size_t small_ring_bytes = small_or(options_.small_ring_bytes);
   if (ring_bytes() > small_ring_bytes) (void)replace_ring(small_ring_bytes);
-  if (small_bytes != 0) shrink_reserve();
+  shrink_reserve();
   const std::lock_guard lock(append_mutex_);
   files_noted_ = false;
 }
@@ -304,7 +304,7 @@ Result<std::unique_ptr<File>> LogWriter::make_segment_file(const SegmentInfo& in
     }
   }
   if (!have_spare) {
-    ASHLAR_TRY(keep_ballast());
+    ASHLAR_TRY(keep_ballast(info.capacity));
     return create_segment(env_, folder_, info, writes_zeros());
   }
   Result<std::unique_ptr<File>> reused = reuse_segment(env_, folder_, spare, info);
@@ -466,11 +466,10 @@ LogStatistics LogWriter::statistics() const {
   statistics.segments = segments_.size() + spares_.size();
   for (const auto& segment : segments_) statistics.segment_bytes += segment->file_bytes;
   statistics.segment_bytes += spares_.size() * kLogBlockBytes + all_spare_bytes();
-  for (const Blank& blank : {reserve_, ballast_}) {
-    if (blank.number == 0) continue;
-    ++statistics.segments;
-    statistics.segment_bytes += kLogBlockBytes + blank.bytes;
-  }
+  statistics.segment_bytes += ballast_bytes_;
+  if (reserve_.number == 0) return statistics;
+  ++statistics.segments;
+  statistics.segment_bytes += kLogBlockBytes + reserve_.bytes;
   return statistics;
 }
 

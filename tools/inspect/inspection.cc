@@ -66,6 +66,7 @@ std::string role_of(std::string_view name, const std::vector<NumberedFile>& own)
     return "the last role of the folder's server";
   if (name == "CONFIG") return "the server's stored role and settings";
   if (name == kLogRingName) return "the last bytes of the log, mapped into memory";
+  if (name == kBallastName) return "holds the space that deleting needs on a full disk";
   const auto parsed = parse_file_name(name);
   const auto is_this = [&](const NumberedFile& file) {
     return parsed && file.name.type == parsed->type && file.name.number == parsed->number;

@@ -17,7 +17,7 @@ namespace {
 bool is_reserved_name(std::string_view name) {
   constexpr std::string_view kReplacement = ".new";
   if (name.ends_with(kReplacement)) name.remove_suffix(kReplacement.size());
-  return name == kCurrentFileName || name == kLockFileName || name == kLogRingName ||
+  return name == kCurrentFileName || name == kLockFileName || is_unnumbered_log_file(name) ||
          name == kBackupIndexName || name == kArchiveName || parse_file_name(name).has_value();
 }
 

@@ -65,7 +65,7 @@ Result<bool> check_standalone(const GroupContext& context, const std::string& fo
 }
 
 bool is_database_file(const std::string& name) {
-  return parse_file_name(name) || name == kLogRingName;
+  return parse_file_name(name) || is_unnumbered_log_file(name);
 }
 
 // Returns whether the node's folder holds a standalone database with data. An empty one is deleted:

@@ -47,9 +47,10 @@ LogMaintenance::LogMaintenance(const Parts& parts, std::function<void()> writes_
 
 void LogMaintenance::attach() {
   log_.writer()->set_listener([this](LogWriter::Need need) { note_need(need); });
-  if (context_.env.volume_bytes(context_.path) == UINT64_MAX) return;
-  log_.writer()->set_ballast_policy(
-      [this](uint64_t room_bytes) { return ballast_plan().file_bytes(room_bytes); });
+  if (!plans_ballast()) return;
+  log_.writer()->set_ballast_policy([this](uint64_t room_bytes, uint64_t unwritten_bytes) {
+    return ballast_plan(unwritten_bytes).file_bytes(room_bytes);
+  });
 }
 
 void LogMaintenance::note_need(LogWriter::Need need) {

@@ -59,7 +59,11 @@ class LogMaintenance {
   // For a database that is not idle: drops what an idle one would, and moves on to a short segment,
   // so that the next flush releases the current one.
   void leave_long_segments();
-  BallastPlan ballast_plan() const { return {*views_.current(), plan_.memtable_bytes}; }
+  BallastPlan ballast_plan(uint64_t unwritten_bytes = 0) const {
+    return {*views_.current(), plan_.memtable_bytes, unwritten_bytes};
+  }
+  // Whether the file system reports its size, which the ballast is planned by.
+  bool plans_ballast() const { return context_.env.volume_bytes(context_.path) != UINT64_MAX; }
 
  private:
   void note_need(LogWriter::Need need);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "env/memory_env.h"
 
 namespace ashlar {
 namespace {
@@ -133,8 +134,10 @@ Status Scheduler::run_with_ballast(const std::function<Status()>& job) {
   if (!status.is(StatusCode::kNoSpace)) return status;
   {
     const BorrowedBallast ballast(log_.writer());
+    Env* const memory_env = context_.hosting.memory_env.get();
+    const Overdraft overdraft(memory_env);
     // With a history, the failed job has given up the backlog.
-    if (ballast.is_there() || versions_.has_history()) status = job();
+    if (ballast.is_there() || versions_.has_history() || memory_env != nullptr) status = job();
   }
   wake();  // for commits that wait until it is back
   return status;

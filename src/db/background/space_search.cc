@@ -4,6 +4,8 @@
 #include <array>
 #include <chrono>
 
+#include "env/memory_env.h"
+
 namespace ashlar {
 namespace {
 
@@ -14,12 +16,20 @@ constexpr int kMaximumBallastWaits = 32;
 constexpr uint64_t kMinimumReleasedLogBytes = 64 << 10;
 constexpr uint64_t kMinimumManifestRoomBytes = 32 << 10;
 
-enum class SpaceStep : unsigned char { kDropBacklog, kFlush, kPurge, kAwaitMerges, kLastResort };
+enum class SpaceStep : unsigned char {
+  kDropBacklog,
+  kFlush,
+  kSmallFlush,
+  kPurge,
+  kAwaitMerges,
+  kLastResort
+};
 
-// Another job may take the space that a step has freed, so a deletion tries twice.
-constexpr std::array kStepsOfDeletion{SpaceStep::kDropBacklog, SpaceStep::kFlush, SpaceStep::kPurge,
-                                      SpaceStep::kAwaitMerges, SpaceStep::kFlush, SpaceStep::kPurge,
-                                      SpaceStep::kLastResort};
+// Another job may take the space that a step has freed, so a deletion tries twice. Before it takes
+// from the ballast, it also flushes a short WAL, and merges the small SSTables that this leaves.
+constexpr std::array kStepsOfDeletion{
+    SpaceStep::kDropBacklog, SpaceStep::kFlush,       SpaceStep::kPurge, SpaceStep::kAwaitMerges,
+    SpaceStep::kSmallFlush,  SpaceStep::kAwaitMerges, SpaceStep::kPurge, SpaceStep::kLastResort};
 constexpr std::array kStepsOfSet{SpaceStep::kDropBacklog, SpaceStep::kFlush, SpaceStep::kPurge};
 
 }  // namespace
@@ -39,11 +49,29 @@ void SpaceSearch::release_all() {
   }
 }
 
+// Each opening leaves a short segment, and its flush a small SSTable. On a full disk they would use
+// up the ballast before any deletion had to search for space.
+void SpaceSearch::keep_room_for_opening() {
+  // Opening waits for compactions and purges only with less room than this.
+  constexpr uint64_t kRoomForMerges = 1 << 20;
+  constexpr uint64_t kRoomForPurges = 96 << 10;
+  const auto lacks = [this](uint64_t bytes) {
+    const uint64_t needed = parts_.log_maintenance.ballast_plan().table_job_bytes;
+    return parts_.log.writer()->room_bytes() < std::min(bytes, needed);
+  };
+  if (lacks(UINT64_MAX)) flush();
+  if (!lacks(kRoomForMerges)) return;
+  parts_.scheduler.schedule_settling(true);
+  static_cast<void>(parts_.scheduler.wait_for_merges(2));
+  if (lacks(kRoomForPurges)) release_all();
+}
+
 bool SpaceSearch::advance_deletion(SpaceRequest* request) {
   if (request->step >= kStepsOfDeletion.size()) return false;
   const SpaceStep step = kStepsOfDeletion[request->step++];
   if (step == SpaceStep::kDropBacklog) parts_.log.drop_backlog();
   if (step == SpaceStep::kFlush && flush_releases_segment()) flush();
+  if (step == SpaceStep::kSmallFlush && parts_.log.writer()->segments().size() > 1) flush();
   if (step == SpaceStep::kAwaitMerges) static_cast<void>(parts_.scheduler.wait_for_merges(1));
   if (step == SpaceStep::kPurge && parts_.reclaimer.wait_for_space([] { return false; })) {
     --request->step;
@@ -105,6 +133,9 @@ void SpaceSearch::renew_reserve(const SpaceRequest& request, bool is_last_resort
   const bool is_held_up = parts_.jobs.horizon() < parts_.counters.last_deletion.load();
   const bool takes_all = is_last_resort && (request.deletes_ranges || !is_held_up);
   const uint64_t kept = takes_all ? least : std::max(least, plan.job_bytes);
+  const Overdraft overdraft(
+      is_last_resort && !is_held_up ? parts_.context.hosting.memory_env.get() : nullptr,
+      request.commit_bytes);
   for (int waits = 0; waits < kMaximumBallastWaits; ++waits) {
     const Status renewed = parts_.log.writer()->renew_reserve(request.commit_bytes, kept);
     if (renewed.ok() || !parts_.scheduler.wait_for_ballast()) return;

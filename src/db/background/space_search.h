@@ -35,6 +35,8 @@ class SpaceSearch {
   bool advance(SpaceRequest* request);
   // Takes all steps that free space, although no write asks for it.
   void release_all();
+  // Frees space if the next opening would lack it.
+  void keep_room_for_opening();
 
  private:
   bool advance_deletion(SpaceRequest* request);

@@ -15,16 +15,20 @@ uint64_t stored_bytes_of(const ReadView& view);
 bool is_nearly_full(uint64_t room_bytes);
 
 struct BallastPlan {
-  BallastPlan(const ReadView& view, std::size_t memtable_bytes);
+  // `unwritten_bytes`: what the WAL can still add to the memtables without taking more space.
+  BallastPlan(const ReadView& view, std::size_t memtable_bytes, uint64_t unwritten_bytes);
 
   // The size of the ballast file, if it and the free space have `room_bytes` together. The file has
   // its full size only on a disk that is nearly full.
   uint64_t file_bytes(uint64_t room_bytes) const;
+  // The same while the database is closed.
+  uint64_t closed_file_bytes(uint64_t room_bytes) const;
 
-  uint64_t job_bytes = 0;  // for the output of one flush or purge
-  uint64_t deletion_bytes =
-      0;  // for the WAL and the tombstones of deletions, until they are purged
-  uint64_t manifest_bytes = 0;  // for the manifest edit that removes whole files
+  uint64_t stored_bytes = 0;
+  uint64_t table_job_bytes = 0;  // for the output of one flush, or of a purge that moves no values
+  uint64_t job_bytes = 0;        // for the output of one flush or purge
+  uint64_t deletion_bytes = 0;   // for deletions in the WAL and in SSTables, until they are purged
+  uint64_t manifest_bytes = 0;   // for the manifest edit that removes whole files
 };
 
 }  // namespace ashlar

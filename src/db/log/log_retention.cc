@@ -163,9 +163,10 @@ void LogRetention::hand_over_files(LogOptions* options) {
   }
 }
 
-Status LogRetention::start(const LogEnd& end, SequenceNumber next_sequence,
-                           std::size_t small_bytes) {
+Status LogRetention::start(const LogEnd& end, SequenceNumber next_sequence, std::size_t small_bytes,
+                           uint64_t ballast_bytes) {
   LogOptions log_options;
+  log_options.first_ballast_bytes = ballast_bytes;
   log_options.small_bytes = small_bytes;
   log_options.segment_bytes = pools_.plan.segment_bytes;
   log_options.ring_bytes = pools_.plan.ring_bytes;

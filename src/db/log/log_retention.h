@@ -58,7 +58,8 @@ class LogRetention {
   void remove_unused_files();
   // Starts a new generation of the WAL after `end`; see LogOptions::small_bytes. After an error it
   // may be called again.
-  Status start(const LogEnd& end, SequenceNumber next_sequence, std::size_t small_bytes);
+  Status start(const LogEnd& end, SequenceNumber next_sequence, std::size_t small_bytes,
+               uint64_t ballast_bytes);
   // After the writer was closed: hands the remaining segments to the archive.
   void archive_rest();
 

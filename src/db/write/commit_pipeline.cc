@@ -13,6 +13,7 @@
 #include "base/mutants.h"
 #include "base/try.h"
 #include "db/write/commit_size.h"
+#include "db/write/joined_deletions.h"
 
 namespace ashlar {
 namespace {
@@ -132,6 +133,23 @@ void CommitPipeline::attach_log(const LogRetention& log) {
   return {};
 }
 
+// After place() has found no space. A copy must stay as it is.
+[[gnu::noinline]] Status CommitPipeline::place_joined(Status refusal, CommitGate* gate,
+                                                      Commit* commit, Durability durability,
+                                                      Placement* placement, DeadMarker* hidden) {
+  constexpr std::size_t kFewOperations = 64;
+  if (!commit->frees_space() || commit->is_copy() || commit->is_essential() ||
+      commit->count() <= kFewOperations)
+    return refusal;
+  JoinedDeletions joining(gate, commit);
+  Commit joined;
+  Status status = place(&joining, &joined, durability, placement, hidden);
+  if (!status.is(StatusCode::kNoSpace)) return status;
+  return Status::no_space(
+      std::string(status.message()) +
+      "; this deletion is too large for the space that is left, so delete in batches");
+}
+
 Status CommitPipeline::write(Commit* commit, std::optional<Durability> durability) {
   const Durability wanted = durability.value_or(context_.options.durability);
   Placement placement;
@@ -147,6 +165,8 @@ Status CommitPipeline::write(Commit* commit, std::optional<Durability> durabilit
     if (status.ok()) {
       pace(*commit);
       status = place(nullptr, commit, wanted, &placement, &hidden);
+      if (status.is(StatusCode::kNoSpace)) [[unlikely]]
+        status = place_joined(std::move(status), nullptr, commit, wanted, &placement, &hidden);
     }
   }
   hidden.mark();
@@ -170,6 +190,8 @@ Status CommitPipeline::write_through(CommitGate* gate, Commit* commit,
     write_turn_.wait();
     if (!commit->empty()) active_buckets_.prefetch(commit->items().front().hash);  // as in write()
     status = place(gate, commit, wanted, &placement, &hidden);
+    if (status.is(StatusCode::kNoSpace)) [[unlikely]]
+      status = place_joined(std::move(status), gate, commit, wanted, &placement, &hidden);
   }
   if (!placement.is_written) {
     Status shown = show(placement);

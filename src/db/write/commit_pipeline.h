@@ -159,6 +159,8 @@ class CommitPipeline {
   void pace(const Commit& commit);
   Status place(CommitGate* gate, Commit* commit, Durability durability, Placement* placement,
                DeadMarker* hidden);
+  Status place_joined(Status refusal, CommitGate* gate, Commit* commit, Durability durability,
+                      Placement* placement, DeadMarker* hidden);
   Status commit_locked(const Commit& commit, Placement* placement, DeadMarker* hidden)
       ASHLAR_REQUIRES(mutex_);
   Status add_to_log_and_memtable(const Commit& commit, SequenceNumber next, uint64_t* log_end)

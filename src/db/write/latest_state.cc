@@ -102,6 +102,13 @@ Status LatestState::find(std::string_view key, FoundEntry* found) const {
   return reader_->find_in(view(), key, kMaximumSequence, found, 0);
 }
 
+std::unique_ptr<UserCursor> LatestState::keys_from(std::string_view from) const {
+  static const auto& no_listener = *new UserCursor::ScanListener();  // static objects may commit
+  const CursorBoundsView bounds{.from = from, .keys_only = true, .heads = true};
+  return std::make_unique<UserCursor>(view(), last_sequence_, 1, bounds, &views_->source_pool(),
+                                      no_listener, nullptr);
+}
+
 SequenceNumber LatestState::newest_tombstone_covering(std::string_view key) const {
   if (ASHLAR_MUTANT("range-tombstones-not-validated")) return 0;
   SequenceNumber newest = view().active->range_tombstones().covering(key, kMaximumSequence);

@@ -8,6 +8,7 @@
 
 #include "base/epoch.h"
 #include "read/point_reader.h"
+#include "read/user_cursor.h"
 #include "read/view_publisher.h"
 
 namespace ashlar {
@@ -21,12 +22,15 @@ class LatestState {
   LatestState(const ViewPublisher& views, const PointReader& reader, SequenceNumber last_sequence)
       : views_(&views), reader_(&reader), last_sequence_(last_sequence) {}
   // The commits in the SSTables of a view that the caller holds; later ones may be overlooked. This
-  // needs no lock, so a validation can do its disk reads beforehand. It has no find().
+  // needs no lock, so a validation can do its disk reads beforehand. It has no find() or
+  // keys_from().
   explicit LatestState(const ReadView& flushed)
       : last_sequence_(flushed.version->largest_sequence()), view_(&flushed) {}
 
   // kNotFound for no live entry.
   Status find(std::string_view key, FoundEntry* found) const;
+  // The stored keys from this one on, with heads and with those that have expired.
+  std::unique_ptr<UserCursor> keys_from(std::string_view from) const;
 
   SequenceNumber last_sequence() const { return last_sequence_; }
   // Whether there is any commit later than `since`.

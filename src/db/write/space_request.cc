@@ -3,13 +3,22 @@
 #include <algorithm>
 
 #include "base/chunked_string.h"
+#include "base/format_version.h"
 #include "base/head_mark.h"
+#include "base/job_keys.h"
 #include "base/key_space.h"
 
 namespace ashlar {
 namespace {
 
+// The few small records that a guest or a job stores with its deletions.
+bool is_bookkeeping(const Operation& set) {
+  return !set.value_is_pointer && (set.key.starts_with(kReceiptPrefix) ||
+                                   set.key.starts_with(kJobKeyPrefix) || set.key == kFormatKey);
+}
+
 bool set_shrinks_data(const Operation& set, bool deletes_elements, const LatestState& latest) {
+  if (is_bookkeeping(set)) return true;
   if (set.expires_at_ms == 0 || set.value_is_pointer) return false;
   if (ChunkRecord::of_key(set.key).kind == ChunkRecord::Kind::kRemoval) return true;
   FoundEntry old;

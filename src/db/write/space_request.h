@@ -22,7 +22,8 @@ struct SpaceRequest {
 };
 
 // Whether the commit leads to less data. Besides deletions, it may update the head of a
-// collection that loses elements, and bring the expiry of an unchanged value forward.
+// collection that loses elements, bring the expiry of an unchanged value forward, and set a guest's
+// receipt or a job's record.
 bool shrinks_data(const Commit& commit, const LatestState& latest);
 
 }  // namespace ashlar
