@@ -271,12 +271,13 @@ class LogWriter {
   // from the ballast, of which `kept_ballast_bytes` must remain; kNoSpace otherwise.
   Status renew_reserve(uint64_t commit_bytes, uint64_t kept_ballast_bytes);
   // [LOG-10] Drops spares and removes the ballast, so that a flush finds room when the disk is
-  // full. False if there was nothing to remove. If true, take_back_ballast() has to follow.
-  bool lend_ballast();
+  // full. False if there was nothing to remove, unless the caller `has_other_room` that writers
+  // must not take. If true, take_back_ballast() has to follow.
+  bool lend_ballast(bool has_other_room = false);
   // Makes it again, if there is room and memory.
   void take_back_ballast();
   // Meanwhile no segment is made. Any thread.
-  bool ballast_is_lent() const { return ballast_is_lent_.load(std::memory_order_acquire); }
+  bool ballast_is_lent() const { return ballast_borrowers_.load(std::memory_order_acquire) > 0; }
 
   // Ok, or kReadOnly with the reason why the log takes no more [LOG-7].
   Status failure() const;
@@ -504,8 +505,8 @@ class LogWriter {
   std::atomic<uint64_t> segment_bytes_{0};
 
   std::mutex prepare_mutex_;  // one prepares a segment at a time; taken before segments_mutex_
-  std::atomic<bool> ballast_is_lent_{false};  // changes under prepare_mutex_
-  std::atomic<uint64_t> ballast_bytes_{0};    // the same
+  std::atomic<int> ballast_borrowers_{0};   // changes under prepare_mutex_
+  std::atomic<uint64_t> ballast_bytes_{0};  // the same
   std::atomic<uint64_t> wanted_ballast_bytes_{0};
   std::atomic<uint64_t> deletion_bytes_{0};  // of plan_for_deletions()
   BallastPolicy ballast_policy_;

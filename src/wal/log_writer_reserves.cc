@@ -106,7 +106,7 @@ Status LogWriter::keep_ballast(uint64_t new_segment_bytes) {
   const uint64_t wanted = std::max<uint64_t>(
       ballast_policy_ ? ballast_policy_(room_bytes(), unwritten) : 0, minimum_ballast_bytes());
   wanted_ballast_bytes_ = wanted;
-  return wanted == 0 && ballast_is_lent_ ? Status() : resize_ballast(wanted);
+  return wanted == 0 && ballast_is_lent() ? Status() : resize_ballast(wanted);
 }
 
 void LogWriter::leave_ballast(uint64_t bytes) {
@@ -132,7 +132,7 @@ Status LogWriter::check_room(uint64_t old_bytes, uint64_t bytes) const {
 
 // Under prepare_mutex_. Nobody reads the file, so it need not be durable.
 Status LogWriter::resize_ballast(uint64_t bytes) {
-  if (ballast_is_lent_) return Status::no_space(folder_ + ": a flush needs what room there is");
+  if (ballast_is_lent()) return Status::no_space(folder_ + ": a flush needs what room there is");
   const uint64_t old_bytes = ballast_bytes_;
   if (bytes == old_bytes) return {};
   ASHLAR_TRY(check_room(old_bytes, bytes));
@@ -172,19 +172,19 @@ void LogWriter::set_reserve(const Blank& value) {
   reserve_ = value;
 }
 
-bool LogWriter::lend_ballast() {
+bool LogWriter::lend_ballast(bool has_other_room) {
   const bool dropped = drop_spares();
   const std::lock_guard prepare_lock(prepare_mutex_);
-  if (ballast_bytes_ == 0 && !dropped) return false;
+  if (ballast_bytes_ == 0 && !dropped && !has_other_room) return false;
   static_cast<void>(resize_ballast(0));
-  ballast_is_lent_ = true;
+  ++ballast_borrowers_;
   return true;
 }
 
 void LogWriter::take_back_ballast() {
   {
     const std::lock_guard prepare_lock(prepare_mutex_);
-    ballast_is_lent_ = false;
+    --ballast_borrowers_;
   }
   best_effort([this] { keep_reserve(); });  // or the next caller that needs space makes it
 }

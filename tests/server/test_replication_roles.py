@@ -101,6 +101,9 @@ def test_a_replica_keeps_what_its_primary_has_lost(server, client, replica, star
     shutil.copytree(volume, server.folder / "older", ignore=shutil.ignore_patterns(".server"))
     send(server.start().connect(), ["SET", "k", "v"], ["WAIT", 1, 0])
     assert ask(replica, "REPLICAOF", "127.0.0.1", server.port).startswith("OK Already")
+    server.kill()
+    wait_until(lambda: ask(replica, "ROLE")[3] != b"connected")
+    assert ask(replica, "REPLICAOF", "127.0.0.1", server.port).startswith("OK Already")
     server.dir = server.folder / folder
     restart(server)
     for _ in range(2):
@@ -167,6 +170,18 @@ def test_a_replica_without_a_copy_refuses_reads(client, proxy, start_server, by_
     proxy.is_open = True
     wait_for_link(replica)
     assert ask(replica, "GET", "k") == b"v"
+
+
+def test_a_replica_that_is_cut_off_fails_its_backup(server, client, start_server, tmp_path):
+    client("SET", "k", "v")
+    flags = "--replicaof", f"127.0.0.1:{server.port}", "--backup-dir"
+    replica = start_server(*flags, tmp_path / "first")
+    wait_for_link(replica)
+    assert ask(replica, "SAVE") == "OK"
+    server.kill()
+    wait_until(lambda: "may lack" in ask(replica, "SAVE"))
+    assert "no copy" in ask(start_server(*flags, tmp_path / "second"), "SAVE")
+    assert not list(tmp_path.glob("second/*/CURRENT"))
 
 
 def test_an_empty_replica_serves_after_its_copy_or_a_promotion(server, replica, start_replica):

@@ -34,12 +34,16 @@ constexpr int kLastPasses = 10;
 constexpr std::chrono::seconds kLongestShippingDelay{2};
 constexpr uint64_t kReportedReplicaLagUs = 5'000'000;
 
-Status check_replica(Env& env, const std::string& database) {
-  const std::optional<ReplicaProgress> replica = ReplicaProgress::read(env, database);
-  if (!replica || replica->time_us + kReportedReplicaLagUs > env.wall_clock_us()) return {};
+Status behind_primary(const std::string& database) {
   return Status::busy(database +
                       " is a replica's folder, and is behind its primary, so the backup lacks the "
                       "later writes; restore the link, or back up the primary");
+}
+
+Status check_replica(Env& env, const std::string& database) {
+  const std::optional<ReplicaProgress> replica = ReplicaProgress::read(env, database);
+  if (!replica || replica->time_us + kReportedReplicaLagUs > env.wall_clock_us()) return {};
+  return behind_primary(database);
 }
 
 // The main thread takes, checks and prunes the backups, while another ships commits.
@@ -278,9 +282,12 @@ Status await_primary(Env& env, const std::string& database) {
     return ReplicaProgress::read(env, database).transform([](auto known) { return known.time_us; });
   };
   const std::optional<uint64_t> first_us = heard_us();
+  // The two hosts' clocks may differ.
+  const uint64_t end_ns = env.monotonic_ns() + 1000 * kReportedReplicaLagUs;
   for (; first_us && heard_us() == first_us; std::this_thread::sleep_for(kPoll)) {
     if (interrupted()) return interrupted_error();
     ASHLAR_TRY(check_replica(env, database));
+    if (env.monotonic_ns() > end_ns) return behind_primary(database);
   }
   return check_replica(env, database);
 }

@@ -107,6 +107,8 @@ Status inspect_file(Env& env, const std::string& path, const InspectionOptions& 
   const std::string name = base_name(path);
   if (name == kCurrentFileName) return inspect_current(env, path, print);
   if (name == kLockFileName) return inspect_lock(env, path, print);
+  if (name == kBallastName)
+    return Status::invalid_argument(path + ": " + role_of(name, {}) + ", and no data");
   if (name == kLogRingName) {
     return inspect_ring(env, std::string(parent_folder(path)), options, print);
   }

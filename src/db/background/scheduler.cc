@@ -12,7 +12,8 @@ namespace {
 // [ENG-7] What the log has set aside, as long as this lives.
 class BorrowedBallast {
  public:
-  explicit BorrowedBallast(LogWriter* log) : log_(log->lend_ballast() ? log : nullptr) {}
+  BorrowedBallast(LogWriter* log, bool overdraws)
+      : log_(log->lend_ballast(overdraws) ? log : nullptr) {}
   ~BorrowedBallast() {
     if (log_ != nullptr) log_->take_back_ballast();
   }
@@ -133,11 +134,11 @@ Status Scheduler::run_with_ballast(const std::function<Status()>& job) {
   Status status = job();
   if (!status.is(StatusCode::kNoSpace)) return status;
   {
-    const BorrowedBallast ballast(log_.writer());
     Env* const memory_env = context_.hosting.memory_env.get();
+    const BorrowedBallast ballast(log_.writer(), memory_env != nullptr);
     const Overdraft overdraft(memory_env);
     // With a history, the failed job has given up the backlog.
-    if (ballast.is_there() || versions_.has_history() || memory_env != nullptr) status = job();
+    if (ballast.is_there() || versions_.has_history()) status = job();
   }
   wake();  // for commits that wait until it is back
   return status;

@@ -43,7 +43,7 @@ Status JoinedDeletions::pass(const LatestState& latest, Commit* commit) {
       // A run ends at the first stored key that stays, and at the head of a collection.
       const std::unique_ptr<UserCursor> stored = latest.keys_from(*first);
       auto end = first;
-      while (end != keys.end() && stored->valid() && stored->key() == *end &&
+      while (end != keys.end() && stored->valid() && stored->entry().key == *end &&
              !marks_head(stored->expires_at_ms())) {
         ++end;
         stored->next();

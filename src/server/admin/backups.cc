@@ -61,7 +61,10 @@ std::string backup_folder_of(const ServerState& state, const Shard& shard) {
 Result<BackupInfo> back_up_shard(const ServerState& state, const Shard& shard,
                                  const BackupHooks& hooks) {
   if (state.settings.backup_dir.empty()) return command_error("ERR no backup folder is set");
+  if (state.gauges.lacks_copy)
+    return command_error("ERR this replica has no copy of its primary yet");
   const std::string folder = backup_folder_of(state, shard);
+  const bool is_cut_off = state.router == nullptr && shard.is_following && !state.gauges.is_link_up;
   Result<BackupInfo> backup = take_backup(state, shard, folder, hooks);
   if (!backup.ok()) {
     const std::string error = backup.status().to_string();
@@ -74,7 +77,10 @@ Result<BackupInfo> back_up_shard(const ServerState& state, const Shard& shard,
             {{"folder", folder},
              {"number", std::to_string(backup->number)},
              {"new_bytes", std::to_string(backup->new_bytes)}});
-  return backup;
+  if (!is_cut_off) return backup;
+  return command_error(
+      "ERR the backup was kept, but may lack writes, because the link to the primary is down; "
+      "restore the link, or back up the primary");
 }
 
 Backups::Backups(const ServerState* state)

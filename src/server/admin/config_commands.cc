@@ -355,10 +355,13 @@ class Configuration {
   }
 
   Status store(SettingChanges changes) ASHLAR_REQUIRES(file_mutex_) {
+    if (is_saved_) in_file_ = saved_;
     saved_ = std::move(changes);
     Status stored = store_setting_changes(state_.settings, saved_);
-    is_saved_ = stored.ok();
-    return stored;
+    if (!stored.is(StatusCode::kNoSpace)) in_file_.reset();
+    // On a full disk, a failover that is given up returns to the role that is still stored.
+    is_saved_ = stored.ok() || in_file_ == saved_;
+    return is_saved_ ? Status() : stored;
   }
 
   static Status refusal(const std::string& name, std::string_view reason) {
@@ -390,6 +393,7 @@ class Configuration {
   SettingChanges changes_ ASHLAR_GUARDED_BY(mutex_);
   // What the file should hold, and whether the last attempt to write it has succeeded.
   SettingChanges saved_ ASHLAR_GUARDED_BY(file_mutex_);
+  std::optional<SettingChanges> in_file_ ASHLAR_GUARDED_BY(file_mutex_);  // after kNoSpace
   bool is_saved_ ASHLAR_GUARDED_BY(file_mutex_) = true;
 };
 

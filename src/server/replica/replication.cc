@@ -207,9 +207,11 @@ Result<bool> Replication::follow(const net::Address& primary) {
   const std::optional<LinkStatus> old = link_status();
   const bool is_same = old && old->primary == primary;
   const bool is_connected = is_same && old->phase != LinkStatus::Phase::kConnecting;
+  // A script that repeats the command while the primary is down does not permit a copy.
+  const bool is_chosen = !is_same || (!is_connected && old->has_refused_copy);
   const Status stored = is_connected ? server_.controls.store_role(primary)
-                                     : become_replica(primary, Takeover::kNone, true);
-  if (stored.ok()) return !is_same || (!is_connected && old->has_refused_copy);
+                                     : become_replica(primary, Takeover::kNone, is_chosen);
+  if (stored.ok()) return is_chosen;
   return command_error("UNCERTAIN this server is a replica now, but a restart may undo that: " +
                        std::string(stored.message()) + "; repeat the command");
 }
