@@ -1,4 +1,5 @@
 """kill -9, fork, interpreter exit and signals."""
+import os
 import random
 import signal
 import subprocess
@@ -44,6 +45,26 @@ def test_acknowledged_writes_survive_kill_9(target, durability):
             assert acknowledged <= view["acknowledged"] <= view["last"] <= acknowledged + 1
             assert [entry["n"] for entry in view.values("entry:")] == [*range(1, view["last"] + 1)]
             assert db.verify() == []
+
+
+@pytest.mark.skipif("LD_PRELOAD" in os.environ, reason="a sanitizer keeps freed memory")
+def test_a_small_database_at_rest_frees_what_its_rewrites_took(tmp_path):
+    run_python("""
+        import ashlar, pathlib, sys, time
+
+        def resident_kib():
+            status = pathlib.Path("/proc/self/status").read_text()
+            return int(status.split("RssAnon:")[1].split()[0])
+
+        with ashlar.open(sys.argv[1]) as db:
+            before = resident_kib()
+            for number in range(9 * 130):
+                db[f"key:{number % 130}"] = "x" * 100 + str(number)
+            end = time.monotonic() + 60
+            while resident_kib() > before + 4096:
+                assert time.monotonic() < end
+                time.sleep(0.1)
+        """, tmp_path)
 
 
 @pytest.mark.parametrize("call", ["ashlar.list_backups(backups)", "ashlar.connect(shared).close()"])
