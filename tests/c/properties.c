@@ -362,10 +362,8 @@ static void each_invalid_argument_of_the_rest_is_refused(ashlar_db* db) {
   EACH(ashlar_backup(DB, FOLDER("backups"), NULL));
   EACH(ashlar_list_backups(GIVEN("backups"), OUT(backups), OUT(size)));
   EACH(ashlar_verify_backups(GIVEN("backups")));
-  EACH(ashlar_restore_backup(
-      GIVEN("backups"), FOLDER("restored"),
-      &(ashlar_restore_options){.log_archive = EITHER(NULL, "log"), .memory_budget = EITHER(0, 1)},
-      NULL));
+  EACH(ashlar_restore_backup(GIVEN("backups"), FOLDER("restored"),
+                             &(ashlar_restore_options){.memory_budget = EITHER(0, 1)}, NULL));
 }
 // NOLINTEND(readability-function-*)
 
