@@ -18,12 +18,25 @@ PARTS = {"1": {"id": 1, "name": "bolt", "price": 0.25},
     'id , name, price \n1, "bolt" , 0.25\n 2,nut , 12.5\n',
     '"id","name","price"\n"1","bolt","0,25"\n"2","nut","12,5"\n',
     ",id,name,price,\n,1,bolt,0.25,\n,2,nut,12.5,,\n",
+    "id,name,price\r\n1,bolt,0.25\r\n2,nut,12.5\r\n\x1a",
+    "id,name,price\r\n1,bolt,0.25\r\n2,nut,12.5\x1a",
+    "id,name,price\n--,----,-----\n1,bolt,0.25\n2,nut,12.5\n",
     "id|name|price\n1|bolt|2.5E-01\n2|nut|1.25E+01\n",
     "\ufeffid,name,price\n1,bolt,.25\n\ufeffid,name,price\n2,nut,12.5\n",
 ])
 def test_layouts(ashlar, content):
     load(ashlar, content)
     assert stored(ashlar) == PARTS
+
+
+def test_one_column_with_decimal_commas(ashlar):
+    load(ashlar, "Preis\r\n1,50\r\n3\r\n1.002,75\r\n")
+    assert [row["Preis"] for row in stored(ashlar).values()] == [1.5, 3, 1002.75]
+
+
+def test_the_type_line_of_powershell(ashlar):
+    load(ashlar, '#TYPE System.Object\r\n"Name","Age"\r\n"Ann","31"\r\n')
+    assert stored(ashlar) == {"1": {"Name": "Ann", "Age": 31}}
 
 
 def test_skipped_titles_are_reported(ashlar):

@@ -125,6 +125,7 @@ def test_a_table_of_words_says_how_to_keep_its_first_row(ashlar):
     assert "--columns" in refused(ashlar, "elm,oval\noak,lobed\nbeech,oval\n")
     assert "--columns" in refused(ashlar, "Ione,Rome\nTamsin,Cork\n")
     assert "--columns" in load(ashlar, "elm,oval\noak,lobed\n").err
+    load(ashlar, "Employee,Manager\nIone,Basil\nTamsin,Wren\n")
     load(ashlar, "Name,Home\nIone,Rome\nTamsin,Cork\n")
 
 

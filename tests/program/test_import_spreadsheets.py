@@ -88,10 +88,30 @@ def column(cells, name="n"):
     (["40%", "-2%"], [40, -2]), (["1 200", "8"], [1200, 8]),
     (["1.2.10", "1.3.11"], None), (["Alien", "1917", "Heat"], None), (["007", "12", "B4"], None),
     (["1", "2", "3", "4", "A5", "B6", "7c", "D-8"], None), (["2025-01-31", "soon"], None),
-], ids=range(15))
+    (["31.1.25", "1.2.25"], ["2025-01-31", "2025-02-01"]),
+    (["31/12/9999", "31 de janeiro de 2025"], ["9999-12-31", "2025-01-31"]),
+    (["31.01.2025 9.30 Uhr", "31-JAN-25 09.30.15 p.m.", "2025/01/31 9:30:00 AM GMT+1"],
+     ["2025-01-31T09:30:00", "2025-01-31T21:30:15", "2025-01-31T09:30:00+01:00"]),
+    (["CA$12.50", "CA$9"], [12.5, 9]), (["₹1,23,456.00", "₹950.00"], [123456, 950]),
+    (["10.15.7", "11.2", "12.6.1"], None), (["0.9.10", "0.9.11"], None),
+    (["31.01.2025 09:00-10:00"], None), (["5", "#N/D", "\u00a0"], [5, None, None]),
+], ids=range(24))
 def test_cells_that_have_one_meaning(ashlar, cells, values):
     load(ashlar, column(cells))
     assert [row["n"] for row in stored(ashlar).values()] == (values or cells)
+
+
+@pytest.mark.parametrize("name, cells, values", [
+    ("version", ["1.1", "1.10"], None), ("version", ["1", "2"], [1, 2]),
+    ("phone", ["612 345 678", "699 111 222"], None), ("apt", ["12", "4B", "7"], None),
+    ("comment", ["5", "call back", "10"], None), ("isbn", ["1566199093", "156619909X"], None),
+    ("lat", ["48.137", "52.520"], [48.137, 52.52]), ("lon", ["11,575"], [11.575]),
+    ("contact", ["(415) 555-0123", "2125550123"], None),
+    ("Date of invoice", ["31.01.2025"], ["2025-01-31"]),
+])
+def test_the_name_tells_what_the_cells_are(ashlar, name, cells, values):
+    load(ashlar, column(cells, name))
+    assert [row[name] for row in stored(ashlar).values()] == (values or cells)
 
 
 @pytest.mark.parametrize("cells, cause", [
@@ -99,7 +119,8 @@ def test_cells_that_have_one_meaning(ashlar, cells, values):
     (["$5", "5 €"], "another unit"), (["0.4", "50%"], "another unit"),
     (["31.01.2025", "30.02.2025"], "is not a date"), (["31/1/2025", "1/31/2025"], "another order"),
     (["1/31/25", "1/31/45"], "no century"), (["1/1/2025", "3/4/2025"], "--dates dmy"),
-], ids=range(8))
+    (["1/31/2025 9:30", "2/1/2025 9:30 AM CST"], "time zone"),
+], ids=range(9))
 def test_an_unclear_cell_is_named(ashlar, cells, cause):
     message = refused(ashlar, column(cells))
     assert f'line 3, "{cells[1]}" in the column "n"' in message and cause in message
@@ -114,9 +135,17 @@ def test_an_option_gives_the_order_of_a_date(ashlar, order, day):
     assert stored(ashlar)["k0"]["n"] == day
 
 
+@pytest.mark.parametrize("name, cell", [("Price List", "$9.50"), ("Cost per item", "9.50")])
+def test_a_word_among_amounts_is_named_whatever_the_name_ends_with(ashlar, name, cell):
+    assert '"ask" in the column' in refused(ashlar, column([cell, "ask", cell], name))
+
+
 def test_other_signs_of_a_date(ashlar):
     assert "--dates ymd" in refused(ashlar, column(["25/01/31", "25/02/04"]))
-    assert "count of days" in refused(ashlar, column(["45688", "45692"], "Order Date"))
+    assert "--dates dmy" in refused(ashlar, column(["1.2.25", "3.4.25"], "Datum"))
+    assert "--dates dmy" in refused(ashlar, "build,due\n1.15.10,3/4/2025\n")
+    for name in ("Order Date", "day"):
+        assert "count of days" in refused(ashlar, column(["45688", "45692"], name))
     load(ashlar, "day,due\n3/4/2025,4/30/2025\n", "--key", "day")
     assert stored(ashlar) == {"2025-03-04": {"day": "2025-03-04", "due": "2025-04-30"}}
 
@@ -126,9 +155,11 @@ def test_other_signs_of_a_date(ashlar):
     ("Total,19,8\nnorth,12,5\nsouth,7,3\n", 2, "totals"),
     ("a,1,5\nb,3,3\nnorth Total,4,8\nc,2,2\n", 4, "totals"),
     ("north,12,5\nsouth,7,3\n,19,\n", 4, "totals"),
+    ("north,12,5\nsouth,7,3\nTotal,20,9\n", 4, "totals"),
+    ("north,12,5\nsouth,7,3\nTotal,9.5,4.0\n", 4, "totals"),
     ("north,12,5\nsouth,3", 3, "cut off"),
     ("north,12,5\nsouth,3\n4,5\neast,1,1\n", 3, "broken into two lines"),
-], ids=range(6))
+], ids=range(8))
 def test_a_row_that_is_not_data_is_named(ashlar, rows, line, cause):
     content = "depot,parcels,crates\n" + rows
     message = refused(ashlar, content)
@@ -137,7 +168,18 @@ def test_a_row_that_is_not_data_is_named(ashlar, rows, line, cause):
     assert len(stored(ashlar)) == len(rows.splitlines())
 
 
-@pytest.mark.parametrize("rows", ["Shell,5,1\nTotal,7,2\nEni,1,9\n", "a,1,10\nb,2,20\nc,3,30\n"])
+def test_totals_that_are_named_in_a_later_column_or_follow_others(ashlar):
+    assert "line 4, the row looks like totals" in refused(
+        ashlar, "region,name,n\nN,Ann,1\nN,Bo,2\nN,Total,3\n")
+    load(ashlar, "region,n\nN,1\nN,2\nN Total,3\nS,4\nS,5\nS Total,9\n", "--skip-bad", code=1)
+    assert [row["n"] for row in stored(ashlar).values()] == [1, 2, 4, 5]
+
+
+@pytest.mark.parametrize("rows", [
+    "Shell,5,1\nTotal,7,2\nEni,1,9\n", "a,1,10\nb,2,20\nc,3,30\n",
+    "Shell,9,6\nEni,5,4\nTotal,7,5\n", "Total,7,5\nShell,9,6\nEni,5,4\n",
+    "Shell,many,few\nEni,few,few\nTotal,few,many\n",
+    "Total north,5,1\nTotal south,5,2\nTotal east,1,9\n"])
 def test_rows_that_only_resemble_totals_are_data(ashlar, rows):
     load(ashlar, "firm,wells,ships\n" + rows)
     assert len(stored(ashlar)) == 3

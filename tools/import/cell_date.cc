@@ -11,20 +11,20 @@
 namespace ashlar::tools {
 namespace {
 
-// In English, German, French, Spanish, Italian and Dutch.
+// In English, German, French, Spanish, Portuguese, Italian and Dutch.
 constexpr auto kMonthNames = std::to_array<std::string_view>({
-    " jan january januar jänner janv janvier ene enero gen gennaio januari ",
-    " feb february februar févr février febrero febbraio februari ",
-    " mar march mär mrz märz mars marzo mrt maart ",
+    " jan january janeiro januar jänner janv janvier ene enero gen gennaio januari ",
+    " feb fev fevereiro february februar févr février febrero febbraio februari ",
+    " mar march mär mrz märz mars marzo março mrt maart ",
     " apr april avr avril abr abril aprile ",
-    " may mai mayo mag maggio mei ",
-    " jun june juni juin junio giu giugno ",
-    " jul july juli juil juillet julio lug luglio ",
+    " may mai mayo mag maggio maio mei ",
+    " jun june juni juin junio junho giu giugno ",
+    " jul july juli juil juillet julio julho lug luglio ",
     " aug august août ago agosto augustus ",
-    " sep sept september septembre septiembre set settembre ",
-    " oct october okt oktober octobre octubre ott ottobre ",
-    " nov november novembre noviembre ",
-    " dec december dez dezember déc décembre dic diciembre dicembre ",
+    " sep sept september septembre septiembre set setembro settembre ",
+    " oct october okt oktober octobre octubre ott ottobre out outubro ",
+    " nov november novembre noviembre novembro ",
+    " dec december dez dezember déc décembre dic diciembre dicembre dezembro ",
 });
 constexpr std::string_view kFillerWords =
     " st nd rd th of de 年 月 日 mon tue wed thu fri sat sun monday tuesday wednesday thursday "
@@ -43,29 +43,37 @@ std::string_view take_letters(std::string_view* rest) {
 }
 
 // False unless `rest` is a time such as 9:30, 9:30:15.5 PM or 09:30 +01:00.
-bool read_time_of_day(std::string_view rest, std::string* time) {
+bool read_time_of_day(std::string_view rest, CellDate* date) {
   const std::string_view hours = take_digits(&rest);
-  const std::string_view minutes = take_prefix(&rest, ":") ? take_digits(&rest) : "";
-  const std::string_view seconds = take_prefix(&rest, ":") ? take_digits(&rest) : "00";
+  const std::string_view mark = rest.starts_with('.') ? "." : ":";
+  const std::string_view minutes = take_prefix(&rest, mark) ? take_digits(&rest) : "";
+  if (rest.starts_with('-')) return false;  // 9:00-10:00 is a period
+  const std::string_view seconds = take_prefix(&rest, mark) ? take_digits(&rest) : "00";
   const std::string_view fraction = take_prefix(&rest, ".") ? take_digits(&rest) : "";
   if (hours.empty() || hours.size() > 2 || minutes.size() != 2 || seconds.size() != 2) return false;
   int hour = number_of(hours);
   std::string zone = to_lower(trim_blanks(rest));
+  std::erase_if(zone, [](char byte) { return byte == ':' || byte == '.'; });
   if (zone.starts_with("am") || zone.starts_with("pm")) {
     if (hour > 12) return false;
     hour = hour % 12 + (zone[0] == 'p' ? 12 : 0);
     zone = std::string(trim_blanks(std::string_view(zone).substr(2)));
   }
-  std::erase(zone, ':');
-  if (is_listed(zone, " z utc gmt ")) {
-    zone = "Z";
-  } else if (zone.size() == 5 && (zone[0] == '+' || zone[0] == '-') && is_digits(zone.substr(1))) {
+  if (is_listed(zone, " z utc gmt ")) zone = "Z";
+  if (zone.starts_with("gmt") || zone.starts_with("utc")) zone.erase(0, 3);
+  if (zone.size() > 1 && (zone[0] == '+' || zone[0] == '-') && is_digits(zone.substr(1))) {
+    if (zone.size() > 5) return false;
+    if (zone.size() % 2 == 0) zone.insert(1, "0");
+    zone.resize(5, '0');
     zone.insert(3, ":");
-  } else if (!zone.empty()) {
-    return false;
+  } else if (zone == "uhr") {
+    zone.clear();
+  } else if (!zone.empty() && zone != "Z") {
+    date->has_zone_name = zone.size() <= 4 && zone.ends_with('t') && rest.ends_with('T');
+    if (!date->has_zone_name) return false;
   }
-  *time = fmt::format("T{:02}:{}:{}{}{}{}", hour, minutes, seconds, fraction.empty() ? "" : ".",
-                      fraction, zone);
+  date->time = fmt::format("T{:02}:{}:{}{}{}{}", hour, minutes, seconds,
+                           fraction.empty() ? "" : ".", fraction, zone);
   return hour < 24 && minutes < "60" && seconds <= "60";
 }
 
@@ -84,7 +92,9 @@ std::optional<std::chrono::year_month_day> CellDate::day(DateOrder assumed) cons
   if (used == DateOrder::kYearFirst) std::swap(day, year);
   if (has_short_year) year += year < 50 ? 2000 : 1900;
   const auto date = std::chrono::year(year) / month / day;
-  return date.ok() && year >= 1000 && year < 3000 ? std::optional(date) : std::nullopt;
+  // Databases write 9999 for "never".
+  return date.ok() && ((year >= 1000 && year < 3000) || year == 9999) ? std::optional(date)
+                                                                      : std::nullopt;
 }
 
 std::optional<CellDate> read_cell_date(std::string_view cell) {
@@ -107,9 +117,8 @@ std::optional<CellDate> read_cell_date(std::string_view cell) {
     }
     marks[at++] = cell.empty() || (cell[0] & 0x80) != 0 ? '\0' : cell[0];
   }
-  // Three numbers may also be a telephone number, or a version such as 1.2.10.
-  const bool is_version = marks[0] == '.' && digits[2] < 4 && digits[0] + digits[1] < 4;
-  if (!date.order && (marks[0] != marks[1] || marks[0] == ' ' || marks[0] == ',' || is_version))
+  // Three numbers may also be a telephone number.
+  if (!date.order && (marks[0] != marks[1] || marks[0] == ' ' || marks[0] == ','))
     return std::nullopt;
   if (digits[0] == 4) {
     date.order = DateOrder::kYearFirst;
@@ -119,7 +128,7 @@ std::optional<CellDate> read_cell_date(std::string_view cell) {
   if (digits[0] > 2 || digits[1] > 2 || (digits[2] != 4 && !date.has_short_year))
     return std::nullopt;
   for (const std::string_view filler : {"日", ".", ",", " at", "T"}) take_prefix(&cell, filler);
-  if (!cell.empty() && !read_time_of_day(trim_blanks(cell), &date.time)) return std::nullopt;
+  if (!cell.empty() && !read_time_of_day(trim_blanks(cell), &date)) return std::nullopt;
   return date;
 }
 

@@ -18,7 +18,8 @@ struct CellDate {
   std::array<int, 3> parts{};      // as written; a month's name is its number
   std::optional<DateOrder> order;  // if the cell's form shows it
   bool has_short_year = false;
-  std::string time;  // "T09:30:00" with any fraction and offset, or empty
+  bool has_zone_name = false;  // such as CST, which stands for several offsets
+  std::string time;            // "T09:30:00" with any fraction and offset, or empty
 };
 
 std::optional<CellDate> read_cell_date(std::string_view cell);

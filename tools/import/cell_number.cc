@@ -14,9 +14,11 @@ constexpr std::size_t kGroupDigits = 3;
 constexpr std::size_t kMostExponentDigits = 3;
 
 constexpr auto kCurrencies = std::to_array<std::string_view>(
-    {"US$", "R$",  "$",   "€",   "£",   "¥",   "￥",  "円",  "₹",   "kr.",
-     "kr",  "zł",  "Kč",  "Fr.", "USD", "EUR", "GBP", "CHF", "JPY", "CAD",
-     "AUD", "SEK", "NOK", "DKK", "PLN", "CZK", "INR", "CNY", "BRL"});
+    {"US$", "CA$", "AU$", "NZ$", "HK$", "MX$", "A$",  "C$",  "S$",  "R$",  "$",   "€",
+     "£",   "¥",   "￥",  "円",  "₹",   "₩",   "₽",   "₺",   "₪",   "₱",   "฿",   "₫",
+     "₴",   "₦",   "Rs.", "Ft",  "kr.", "kr",  "zł",  "Kč",  "Fr.", "USD", "EUR", "GBP",
+     "CHF", "JPY", "CAD", "AUD", "SEK", "NOK", "DKK", "PLN", "CZK", "INR", "CNY", "BRL",
+     "MXN", "NZD", "HKD", "SGD", "ZAR", "HUF", "KRW", "RUB"});
 // A unit of one letter needs its space, because 12m and 1990s may be anything.
 constexpr auto kUnits = std::to_array<std::string_view>(
     {"%",   "kg", "mg", " g", " t", "lbs", "lb", "oz",  "km", "cm", "mm",
@@ -76,11 +78,16 @@ std::size_t take_integer(std::string_view* rest, char decimal_mark, CellNumber* 
   std::size_t length = digits;
   if (digits > 0 && digits <= kGroupDigits) {
     const std::string_view mark = group_mark_at(rest->substr(length), decimal_mark);
-    while (!mark.empty() && rest->substr(length).starts_with(mark) &&
-           count_digits(rest->substr(length + mark.size())) == kGroupDigits) {
+    while (!mark.empty() && rest->substr(length).starts_with(mark)) {
+      const std::string_view after = rest->substr(length + mark.size());
+      const std::size_t group = count_digits(after);
+      // India writes amounts as 12,34,567.00. A bare 12,34,567 may be a list.
+      const bool is_indian = group == 2 && mark == "," && after.substr(2).starts_with(',') &&
+                             (number->is_currency || after.contains('.'));
+      if (group != kGroupDigits && !is_indian) break;
       number->group_mark = mark;
-      length += mark.size() + kGroupDigits;
-      digits += kGroupDigits;
+      length += mark.size() + group;
+      digits += group;
     }
   }
   number->integer = take_front(rest, length);

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/ascii.h"
+#include "tools/import/cell_text.h"
 #include "tools/import/document_keys.h"
 
 namespace ashlar::tools {
@@ -22,7 +23,7 @@ bool names_code(std::string_view name, std::size_t digits) {
   for (const std::string_view suffix : {"number", "nummer", "code", "no", "nr"}) {
     if (letters.ends_with(suffix)) letters.resize(letters.size() - suffix.size());
   }
-  if (ends_with_any(letters, {"zip", "postal", "plz"})) return true;
+  if (ends_with_any(letters, {"zip", "postal", "plz", "postleitzahl"})) return true;
   if (letters == "post" && name.size() > letters.size()) return true;
   // `letters` has no accented letters, so teléfono has become telfo.
   const bool is_telephone = letters == "tel" || letters == "cell" || letters.starts_with("phone") ||
@@ -43,7 +44,7 @@ void CodeSurvey::add(const CellNumber& number) {
   const bool is_integer = number.fraction.empty() && number.exponent.empty() && number.unit.empty();
   minimum_digits_ = std::min(minimum_digits_, number.digits);
   maximum_digits_ = std::max(maximum_digits_, number.digits);
-  if (number.has_plus || (is_integer && number.group_mark.empty())) {
+  if (number.has_plus || (is_integer && (number.group_mark.empty() || number.group_mark == " "))) {
     telephone_digits_ = std::max(telephone_digits_, number.digits + number.fraction.size());
   }
   if (number.has_plus) plus_digits_ = std::max(plus_digits_, number.digits);
@@ -56,6 +57,10 @@ void CodeSurvey::add(const CellNumber& number) {
 
 CodeSurvey::Verdict CodeSurvey::verdict(std::string_view column_name) const {
   if (names_code(column_name, telephone_digits_)) return Verdict::kCodes;
+  // The version 1.10 is not 1.1.
+  if (has_fraction_ &&
+      has_listed_word(column_name, " firmware release version ", /*only_last=*/true))
+    return Verdict::kCodes;
   if (has_fraction_) return Verdict::kQuantities;
   if (maximum_digits_ > kExactDigits &&
       (names_identifier(column_name) || has_inexact_ || common_digits() != 0))

@@ -42,9 +42,23 @@ CellExample later_cell(const CellExample& one, const CellExample& other) {
 // Whether a column of this name identifies or describes things, so that it may mix 12 and 12b.
 bool names_label(std::string_view name) {
   constexpr std::string_view kWords =
-      " address code house id ids invoice ip key label list model name no nr number part ref "
-      "reference room seat serial size sku tag tags ticket title version ";
+      " account address answer apartment apt article artikel build chromosome class code comment "
+      "comments contact description ext firmware flight floor gate host house id ids invoice ip "
+      "isbn item key label list model name no note notes nr number part password phone platform "
+      "product ref reference remark remarks room seat section serial size sku tag tags text "
+      "ticket title version ";
+  if (has_listed_word(name, " per ")) return false;
   return has_listed_word(name, kWords, /*only_last=*/true) || name.ends_with("nummer");
+}
+
+bool names_date(std::string_view name) {
+  return has_listed_word(name, " birthday date datum day dob ") || name.ends_with("datum");
+}
+
+// Such as 1.2.10 and 10.15.7.
+bool resembles_version(std::string_view cell) {
+  return cell.size() < 8 && std::ranges::count(cell, '.') == 2 && !cell.contains("..") &&
+         cell.find_first_not_of("0123456789.") == std::string_view::npos;
 }
 
 }  // namespace
@@ -52,11 +66,12 @@ bool names_label(std::string_view name) {
 bool is_missing_marker(std::string_view cell) {
   if (cell.empty() || cell.size() > 12 || is_digit_byte(cell[0])) return false;
   if (cell[0] == '#')
-    return cell.ends_with('!') || cell.ends_with('?') || is_word(cell, "#n/a") || cell == "#NV";
+    return cell.ends_with('!') || cell.ends_with('?') || is_word(cell, "#n/a") || cell == "#NV" ||
+           cell == "#N/D";
   if (to_lower(cell[0]) == 'n')
     return cell == "None" || is_listed(to_lower(cell), " na n/a n.a. nan nat null ");
   return cell.find_first_not_of("-?.") == std::string_view::npos || cell == "–" || cell == "—" ||
-         cell == "k.A." || cell.starts_with("Err:5") || is_word(cell, "\\n") ||
+         cell == "\u00a0" || cell == "k.A." || cell.starts_with("Err:5") || is_word(cell, "\\n") ||
          is_word(cell, "<na>");
 }
 
@@ -107,6 +122,7 @@ uint64_t ColumnSurvey::add(std::string_view cell, bool is_quoted, uint64_t line)
   const auto with_comma = read_cell_number(cell, ',', accepts_codes);
   if (with_point || with_comma) return add_number(with_point, with_comma, cell, line);
   remember(cell, line, &not_number_);
+  if (resembles_version(cell)) ++versions_;
   if (!add_date(cell, line)) add_other(cell, line);
   return 0;
 }
@@ -154,6 +170,7 @@ bool ColumnSurvey::add_date(std::string_view cell, uint64_t line) {
     if (!days[order]) remember(cell, line, &date_misfits_[order]);
   }
   if (days[0] != days[1]) remember(cell, line, &ambiguous_date_);
+  if (date->has_zone_name) remember(cell, line, &zone_name_);
   if (!date->has_short_year) return true;
   const int year = std::max(date->parts[0], date->parts[2]);
   if (year >= kFirstUnclearYear && year <= kLastUnclearYear)
@@ -198,8 +215,17 @@ bool ColumnSurvey::fits(DateOrder order) const {
   return date_misfits_[std::to_underlying(order)].line == 0;
 }
 
+// A total is as large as all other cells together, give or take their rounding.
+bool ColumnSurvey::may_have_total() const {
+  const Reading& reading = point_.fits() ? point_ : comma_;
+  const double others = reading.sum - reading.largest;
+  return has_only_numbers() && reading.largest >= others * 0.95 &&
+         (reading.terms > 2 || others <= -reading.largest || others >= reading.largest);
+}
+
 void ColumnSurvey::add_to(TableHints* hints) const {
-  if (has_only_dates() && fits(DateOrder::kDayFirst) != fits(DateOrder::kMonthFirst))
+  if (has_only_dates() && versions_ == 0 &&
+      fits(DateOrder::kDayFirst) != fits(DateOrder::kMonthFirst))
     (fits(DateOrder::kDayFirst) ? hints->has_day_first : hints->has_month_first) = true;
   if (!has_only_numbers()) return;
   hints->has_bare_numbers = hints->has_bare_numbers || has_bare_cell_;
@@ -216,7 +242,11 @@ ColumnType ColumnSurvey::type(std::string_view name, bool is_key, const TableHin
   }
   if (cells_ == 0 || is_plainly_text_) return {};
   const bool is_label = names_label(name);
-  if (has_only_dates()) return is_label ? ColumnType() : date_type(hints);
+  // 1.2.10 is a date only if an option, the name or a cell such as 31.1.25 shows it.
+  const bool shows_order =
+      hints.given_order || (fits(DateOrder::kDayFirst) && !fits(DateOrder::kMonthFirst));
+  if (versions_ * 2 >= cells_ && !(has_only_dates() && shows_order) && !names_date(name)) return {};
+  if (has_only_dates()) return is_label && !names_date(name) ? ColumnType() : date_type(hints);
   // Quotes mean text only in a table that leaves other numbers bare. Writers quote amounts too.
   if (is_quoted() && hints.has_bare_numbers && !has_currency_ && local_date_.line == 0)
     return {.details = has_only_numbers() ? ", because it is in quotes; see --numeric" : ""};
@@ -229,7 +259,7 @@ ColumnType ColumnSurvey::type(std::string_view name, bool is_key, const TableHin
 
 // A column is text if its cells are, and unclear if a few cells spoil its numbers or dates.
 ColumnType ColumnSurvey::mixed_type(bool is_label) const {
-  if (has_leading_zeros_ || (is_label && !starts_with_remark_)) return {};
+  if (has_leading_zeros_ || (is_label && !starts_with_remark_ && !has_currency_)) return {};
   const uint64_t numbers = numbers_ + wide_numbers_;
   if (local_date_.line != 0 && dates_ * 2 >= cells_)
     return unclear_type(not_date_, fmt::format("is not a date {}", kMisfitAdvice));
@@ -246,6 +276,8 @@ ColumnType ColumnSurvey::date_type(const TableHints& hints) const {
   if (local_date_.line == 0) return {.kind = ColumnType::Kind::kDate};
   if (unclear_century_.line != 0)
     return unclear_type(unclear_century_, "has no century; save the years with four digits");
+  if (zone_name_.line != 0)
+    return unclear_type(zone_name_, "names its time zone; write an offset such as -05:00");
   DateOrder order = fits(kDayFirst) ? kDayFirst : fits(kMonthFirst) ? kMonthFirst : kYearFirst;
   if (hints.given_order) {
     order = *hints.given_order;
@@ -276,7 +308,12 @@ ColumnType ColumnSurvey::date_type(const TableHints& hints) const {
 // For a column of numbers that may be something else.
 ColumnType ColumnSurvey::quantity_type(std::string_view name, bool is_label,
                                        const TableHints& hints) const {
-  ColumnType type = number_type(hints);
+  TableHints own_hints = hints;
+  // No coordinate has thousands.
+  if (hints.given_mark == 0 && ambiguous_number_.line != 0 && point_.fits() && comma_.fits() &&
+      is_listed(to_lower(name), " lat latitude lng lon longitude "))
+    own_hints.given_mark = point_.is_grouped ? ',' : '.';
+  ColumnType type = number_type(own_hints);
   const Reading& reading = type.decimal_mark == '.' ? point_ : comma_;
   const bool has_groups = reading.resembles_code && !reading.has_fraction && unit_.empty() &&
                           hints.given_mark == 0 && !hints.has_commas;
@@ -289,7 +326,7 @@ ColumnType ColumnSurvey::quantity_type(std::string_view name, bool is_label,
   if (has_signs || (has_groups && codes_.common_digits() >= 9))
     return unclear_type(first_number_, "may be a code or a number; " + advice);
   if (codes_.common_digits() == 5 && unit_.empty() && !reading.is_grouped &&
-      has_listed_word(name, " date datum ", /*only_last=*/true)) {
+      (is_word(name, "day") || has_listed_word(name, " date datum ", /*only_last=*/true))) {
     return unclear_type(first_number_,
                         "may be a spreadsheet's count of days; save it as a date, " + advice);
   }

@@ -65,6 +65,8 @@ class ColumnSurvey {
   bool has_only_numbers() const { return cells_ > 0 && numbers_ == cells_; }
   bool has_only_dates() const { return cells_ > 0 && dates_ == cells_; }
   bool has_only_integers() const { return has_only_numbers() && !has_fractions_; }
+  // Whether some cell may be the sum of the others.
+  bool may_have_total() const;
   // Whether all values are in quotes, even one that needs none.
   bool is_quoted() const { return has_needless_quotes_ && !has_bare_cell_; }
   // The first cell for which is_missing_marker() holds.
@@ -129,6 +131,7 @@ class ColumnSurvey {
   CellExample local_date_;                   // the first that is not ISO 8601
   CellExample ambiguous_date_;
   CellExample unclear_century_;
+  CellExample zone_name_;
   uint64_t first_parts_ = 0;  // a bit for each number below 64 that starts a date like 25/01/31
   uint64_t last_parts_ = 0;
 
@@ -137,6 +140,7 @@ class ColumnSurvey {
   std::vector<std::size_t> word_hashes_;  // of the first distinct cells that are not numbers
   uint64_t wide_numbers_ = 0;             // in full-width digits
   uint64_t code_words_ = 0;               // such as 12b and C-85
+  uint64_t versions_ = 0;
   bool has_leading_zeros_ = false;
   bool starts_with_remark_ = false;  // the first word is like "about 20"
 };

@@ -1,6 +1,7 @@
 // The columns of a table: their names and types, and the document that a row makes.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -30,6 +31,9 @@ class CsvColumns {
   // Whether all cells surveyed so far in the first column are numbers, or all are dates.
   bool starts_with_values() const {
     return columns_[0].survey.has_only_numbers() || columns_[0].survey.has_only_dates();
+  }
+  bool may_have_totals() const {
+    return std::ranges::any_of(columns_, &ColumnSurvey::may_have_total, &Column::survey);
   }
 
   // Tells the user of each choice. `key_columns` is empty if the rows are numbered.

@@ -6,6 +6,7 @@
 #include <array>
 #include <iterator>
 #include <map>
+#include <ranges>
 #include <span>
 #include <tuple>
 #include <utility>
@@ -102,7 +103,19 @@ TableSample best_sample(const ReadBuffer& buffer, const SourceOptions& options) 
   for (const char delimiter : known != 0 ? std::string_view(&known, 1) : kDelimiters) {
     samples.push_back(sample_table(buffer, delimiter, first_line, options));
   }
-  return std::move(*std::ranges::max_element(samples, {}, plausibility));
+  TableSample& best = *std::ranges::max_element(samples, {}, plausibility);
+  // Where the comma is decimal, a table of one column has no semicolon to show it.
+  if (known == 0 && options.column_names.empty() && best.delimiter == ',' && best.width == 2 &&
+      best.rows[0].cells.size() == 1) {
+    TableSample& whole = samples[kDelimiters.find(';')];
+    const auto is_number = [](const SampleRow& row) {
+      return read_cell_number(row.cells[0], ',').has_value();
+    };
+    if (whole.rows.size() == best.rows.size() &&
+        std::ranges::all_of(whole.rows | std::views::drop(1), is_number))
+      return std::move(whole);
+  }
+  return std::move(best);
 }
 
 std::size_t used_columns(const TableSample& sample) {
@@ -317,10 +330,12 @@ bool omits_first_name(const SampleRow& header, const TableSample& sample) {
 bool is_row_of_names(const SampleRow& row, const TableSample& sample) {
   constexpr std::string_view kUsualWords =
       " address answer artist author brand category city class code color colour column comment "
-      "company country customer date department description email english field first genre group "
-      "item kind label land language last location name nom nombre note notes ort owner place "
+      "company country customer date department description email employee english field first "
+      "genre group "
+      "item kind label land language last location manager nachname name nom nombre note notes "
+      "origin ort owner place "
       "product question region role source species stadt state status subject surname target task "
-      "team term text title town type user value word ";
+      "team term text title town type user value vorname word ";
   const auto is_name = [](const std::string& cell) {
     return cell.size() < 2 || (to_lower(cell[0]) != cell[0] && to_upper(cell[1]) != cell[1]) ||
            is_missing_marker(cell);

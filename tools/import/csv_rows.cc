@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/try.h"
+#include "tools/import/cell_text.h"
 
 namespace ashlar::tools {
 namespace {
@@ -36,6 +37,12 @@ Result<bool> DataRows::next(CsvRow* row) {
     if (!found) return false;
     if (row->line <= layout_.header_line) continue;
     if (!row->problem.empty()) return true;
+    // Programs of DOS and Windows may end a file with Ctrl-Z.
+    if (!row->has_line_end) take_suffix(&row->cells.back(), "\x1a");
+    // sqlcmd and Markdown underline the header.
+    if (row->line == layout_.header_line + 1 && !layout_.is_export && row->text.contains("---") &&
+        row->text.find_first_not_of("-+:|,; \t") == std::string_view::npos)
+      continue;
     // Joined files repeat their header.
     const std::size_t width = filled_width(row->cells);
     if (width != 1) is_below_gap_ = width == 0;

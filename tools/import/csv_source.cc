@@ -44,7 +44,7 @@ class CsvSource : public EntrySource {
       if (!found) break;
       ASHLAR_TRY(survey_row(rows, &ids));
     }
-    row_survey_.finish();
+    row_survey_.finish(columns_);
     if (const uint64_t line = row_survey_.bad_line(); line != 0 && !options_.skips_bad)
       return input_->error_at(line, check_surveyed_row(line).message());
     ASHLAR_TRY(settle_key(ids));

@@ -22,7 +22,7 @@ class RowSurvey {
 
   // Takes a row that has a cell with a value, and gives it to `columns` unless it is no data.
   void add(const CsvRow& row, CsvColumns* columns);
-  void finish();
+  void finish(const CsvColumns& columns);
 
   // A line with a problem; 0 if there is none.
   uint64_t bad_line() const;
@@ -30,20 +30,25 @@ class RowSurvey {
   std::string_view problem(uint64_t line) const;
 
  private:
+  // The first or the last row.
+  struct EdgeRow {
+    uint64_t line = 0;
+    std::size_t cells = 0;
+    std::string label;
+    bool is_ordinary = false;
+  };
+
   const std::size_t width_;
   std::vector<uint64_t> total_lines_;  // ascending
   uint64_t cut_line_ = 0;
   uint64_t broken_line_ = 0;
   uint64_t rows_ = 0;
   uint64_t short_rows_ = 0;
-  uint64_t broken_rows_ = 0;       // pairs of short rows that together have the cells of one
-  uint64_t first_total_line_ = 0;  // the first row, if it is named like totals
-  bool has_gaps_ = false;          // in the first column
-  // About the last row.
-  uint64_t line_ = 0;
-  std::size_t cells_ = 0;
-  std::string label_;
-  bool has_sums_ = false;
+  uint64_t broken_rows_ = 0;  // pairs of short rows that together have the cells of one
+  bool has_gaps_ = false;     // in the first column
+  bool has_sums_ = false;     // in the last row
+  EdgeRow first_;
+  EdgeRow last_;
 };
 
 }  // namespace ashlar::tools
