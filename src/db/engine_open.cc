@@ -411,7 +411,7 @@ Status Engine::close_log() {
   const Status closed = writer.close();
   if (!closed.ok()) return writer.durable() < writer.end() ? closed : Status();
   note_end_of_log();
-  const uint64_t ballast = log_maintenance_.ballast_plan().closed_file_bytes(writer.room_bytes());
+  const uint64_t ballast = log_maintenance_.ballast_plan().file_bytes(writer.room_bytes());
   writer.leave_ballast(log_maintenance_.plans_ballast() ? ballast : 0);
   log_.archive_rest();
   return {};

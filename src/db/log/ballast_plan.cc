@@ -18,9 +18,6 @@ constexpr uint64_t kSmallFilesBytes = 192 << 10;
 constexpr uint64_t kSmallestBallastStep = 64 << 10;
 // For the smallest WAL of an opening, a new manifest, and the overhead of one SSTable.
 constexpr uint64_t kLeastBallastBytes = 128 << 10;
-// While the disk has room, a closed database sets aside at most this, or this fraction of its data.
-constexpr uint64_t kClosedBallastBytes = 4 << 20;
-constexpr uint64_t kClosedBallastShare = 8;
 
 // Rounds down, so that a growing database seldom resizes the file.
 uint64_t in_coarse_steps(uint64_t bytes) {
@@ -58,9 +55,9 @@ bool is_nearly_full(uint64_t room_bytes) {
   return room_bytes < kNearlyFullBytes;
 }
 
-BallastPlan::BallastPlan(const ReadView& view, std::size_t memtable_bytes, uint64_t unwritten_bytes)
-    : stored_bytes(stored_bytes_of(view)) {
-  const uint64_t stored = stored_bytes;
+BallastPlan::BallastPlan(const ReadView& view, std::size_t memtable_bytes,
+                         uint64_t unwritten_bytes) {
+  const uint64_t stored = stored_bytes_of(view);
   uint64_t output = std::min<uint64_t>(memtable_bytes, view.active->used_bytes() + unwritten_bytes);
   for (const auto& memtable : view.memtables())
     output = std::max<uint64_t>(output, memtable->used_bytes());
@@ -76,11 +73,6 @@ BallastPlan::BallastPlan(const ReadView& view, std::size_t memtable_bytes, uint6
 uint64_t BallastPlan::file_bytes(uint64_t room_bytes) const {
   const uint64_t full = job_bytes + deletion_bytes;
   return room_bytes < kNearlyFullBytes + 4 * full ? full : table_job_bytes + 4 * manifest_bytes;
-}
-
-uint64_t BallastPlan::closed_file_bytes(uint64_t room_bytes) const {
-  const uint64_t most = std::max(kClosedBallastBytes, stored_bytes / kClosedBallastShare);
-  return std::min(file_bytes(room_bytes), is_nearly_full(room_bytes) ? UINT64_MAX : most);
 }
 
 }  // namespace ashlar

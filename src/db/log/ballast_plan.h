@@ -21,10 +21,7 @@ struct BallastPlan {
   // The size of the ballast file, if it and the free space have `room_bytes` together. The file has
   // its full size only on a disk that is nearly full.
   uint64_t file_bytes(uint64_t room_bytes) const;
-  // The same while the database is closed.
-  uint64_t closed_file_bytes(uint64_t room_bytes) const;
 
-  uint64_t stored_bytes = 0;
   uint64_t table_job_bytes = 0;  // for the output of one flush, or of a purge that moves no values
   uint64_t job_bytes = 0;        // for the output of one flush or purge
   uint64_t deletion_bytes = 0;   // for deletions in the WAL and in SSTables, until they are purged
