@@ -264,7 +264,7 @@ std::string last_commit_of(Server& server) {
 Status read_unless_changed(remote::Settings cluster, std::string_view prefix,
                            const std::function<Status()>& read) {
   cluster.is_for_cli = false;  // for one feed of all shards
-  const auto pool = std::make_shared<Server>(cluster);
+  auto pool = std::make_shared<Server>(cluster);
   ASHLAR_TRY_ASSIGN(const auto db,
                     sharing::connect_through([pool] { return pool; }, cluster.url.to_string(), {}));
   ASHLAR_TRY_ASSIGN(ChangeFeed feed, db->changes({.prefix = std::string(prefix)}));
