@@ -44,6 +44,9 @@ class CsvColumns {
   bool append_document(const CsvRow& row, std::string* out) const;
   // The cell as a part of a key: 1 for the number 1.0, and 2025-01-31 for the date 31.01.2025.
   std::string key_text(std::string_view cell, std::size_t column) const;
+  bool is_text(std::size_t column) const {
+    return columns_[column].type.kind == ColumnType::Kind::kText;
+  }
   // The cell without the apostrophe that export puts before a formula, and without the
   // ObjectId(…) that mongoexport puts around an id.
   std::string_view text_of(std::string_view cell) const;

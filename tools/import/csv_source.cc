@@ -14,6 +14,7 @@
 #include "tools/import/csv_rows.h"
 #include "tools/import/document_keys.h"
 #include "tools/import/key_survey.h"
+#include "tools/import/repeated_keys.h"
 #include "tools/import/row_survey.h"
 #include "tools/input/interrupt.h"
 
@@ -48,7 +49,12 @@ class CsvSource : public EntrySource {
     if (const uint64_t line = row_survey_.bad_line(); line != 0 && !options_.skips_bad)
       return input_->error_at(line, check_surveyed_row(line).message());
     ASHLAR_TRY(settle_key(ids));
+    ASHLAR_TRY_ASSIGN(const uint64_t repeats,
+                      std::exchange(given_ids_, {}).count_distant_repeats());
+    may_merge_ids_ = may_merge_ids_ || repeats > 0;
     ASHLAR_TRY(columns_.choose_types(*input_, key_columns_));
+    if (has_word_ids_ && key_columns_.size() == 1 && !columns_.is_text(key_columns_[0]))
+      may_merge_ids_ = true;  // Jan 5, 2025 and January 5, 2025
     return restart();
   }
 
@@ -84,7 +90,7 @@ class CsvSource : public EntrySource {
   bool has_checked_rows() const override { return !layout_.is_export; }
   bool guesses_keys() const override { return options_.key_field.empty() && !key_columns_.empty(); }
   bool has_distinct_keys() const override {
-    return key_columns_.empty() || (guesses_keys() && !may_merge_ids_);
+    return key_columns_.empty() || (key_columns_.size() == 1 && !may_merge_ids_);
   }
 
  private:
@@ -107,9 +113,13 @@ class CsvSource : public EntrySource {
     }
     const std::string_view id = columns_.text_of(row_.cells[column]);
     // 1 and 1.0 make the same key.
-    if (!may_merge_ids_ && count_digits(id) < id.size())
+    if (!may_merge_ids_ && count_digits(id) < id.size()) {
+      has_word_ids_ = true;
       may_merge_ids_ = to_lower(id[0]) < 'a' || to_lower(id[0]) > 'z';
-    return ids->add(id, row_.line);
+    }
+    if (guesses_keys()) return ids->add(id, row_.line);
+    may_merge_ids_ = may_merge_ids_ || given_ids_.add(id);
+    return {};
   }
 
   Status settle_key(const KeySurvey& ids) {
@@ -128,7 +138,7 @@ class CsvSource : public EntrySource {
     if (!problem.ok()) {
       return options_.skips_bad ? Status() : input_->error_at(row_.line, problem.message());
     }
-    if (guesses_keys()) ASHLAR_TRY(survey_key(ids));
+    if (key_columns_.size() == 1) ASHLAR_TRY(survey_key(ids));
     if (options_.keeps_all_rows || layout_.is_typed) {
       columns_.survey(row_);
     } else {
@@ -205,7 +215,9 @@ class CsvSource : public EntrySource {
   CsvColumns columns_;
   KeyMaker keys_;
   std::vector<std::size_t> key_columns_;  // empty: the rows are numbered
-  bool may_merge_ids_ = false;
+  RepeatedKeys given_ids_;                // of --key, during the survey
+  bool has_word_ids_ = false;
+  bool may_merge_ids_ = false;      // two rows may have one key
   std::vector<std::string> parts_;  // of the last key
   RowSurvey row_survey_;
   std::unique_ptr<DataRows> rows_;  // the pass after the survey
