@@ -366,13 +366,19 @@ TEST(ReplicaPowerCuts, LeaveTheOldDataOrAllThatWasAcknowledged) {
     const RunningServer server(after.get());
     ServerClient client(server.port());
     ASSERT_EQ(client.call({"ROLE"}).elements.at(0).text, "slave");
-    const uint64_t count = client.call({"GET", "count"}).number();
-    ASSERT_TRUE(count + 1 == acknowledged.size() || acknowledged.at(count + 1) > crash.position());
-    ASSERT_EQ(client.call({"STRLEN", "value"}).number(),
-              count == 0 ? 0 : (count == 5 ? kHugeValueBytes : 2000));
     const bool is_kept = std::ranges::any_of(after->list("/").value(), [](const auto& entry) {
       return entry.name.starts_with("db.aside-");
     });
+    const ServerReply counted = client.call({"GET", "count"});
+    if (counted.text.starts_with("LOADING")) {  // it is still empty
+      ASSERT_TRUE(is_kept && acknowledged.at(1) > crash.position());
+      continue;
+    }
+    ASSERT_FALSE(counted.is_error()) << counted.text;
+    const uint64_t count = counted.number();
+    ASSERT_TRUE(count + 1 == acknowledged.size() || acknowledged.at(count + 1) > crash.position());
+    ASSERT_EQ(client.call({"STRLEN", "value"}).number(),
+              count == 0 ? 0 : (count == 5 ? kHugeValueBytes : 2000));
     ASSERT_NE(client.call({"EXISTS", "old"}).number() == 1, is_kept);
   }
 }
