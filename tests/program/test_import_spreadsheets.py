@@ -95,7 +95,11 @@ def column(cells, name="n"):
     (["CA$12.50", "CA$9"], [12.5, 9]), (["₹1,23,456.00", "₹950.00"], [123456, 950]),
     (["10.15.7", "11.2", "12.6.1"], None), (["0.9.10", "0.9.11"], None),
     (["31.01.2025 09:00-10:00"], None), (["5", "#N/D", "\u00a0"], [5, None, None]),
-], ids=range(24))
+    (["Fri Jan 31 09:30:00 2025", "Sat Feb  1 09:30:00 UTC 2025", "31/Jan/2025:09:30:00 +0100"],
+     ["2025-01-31T09:30:00", "2025-02-01T09:30:00Z", "2025-01-31T09:30:00+01:00"]),
+    (["2025년 1월 31일", "1 февраля 2025 г.", "Feb 2, 2025 9 PM"],
+     ["2025-01-31", "2025-02-01", "2025-02-02T21:00:00"]),
+], ids=range(26))
 def test_cells_that_have_one_meaning(ashlar, cells, values):
     load(ashlar, column(cells))
     assert [row["n"] for row in stored(ashlar).values()] == (values or cells)
@@ -140,6 +144,13 @@ def test_a_word_among_amounts_is_named_whatever_the_name_ends_with(ashlar, name,
     assert '"ask" in the column' in refused(ashlar, column([cell, "ask", cell], name))
 
 
+@pytest.mark.parametrize("name, cell, cause", [
+    ("EAN", "4.00638E+12", "rounded"), ("Date of birth", "5/14/34", "no century")])
+def test_the_name_shows_that_digits_are_lost(ashlar, name, cell, cause):
+    assert cause in refused(ashlar, column([cell], name))
+    load(ashlar, column([cell]))
+
+
 def test_other_signs_of_a_date(ashlar):
     assert "--dates ymd" in refused(ashlar, column(["25/01/31", "25/02/04"]))
     assert "--dates dmy" in refused(ashlar, column(["1.2.25", "3.4.25"], "Datum"))
@@ -157,9 +168,10 @@ def test_other_signs_of_a_date(ashlar):
     ("north,12,5\nsouth,7,3\n,19,\n", 4, "totals"),
     ("north,12,5\nsouth,7,3\nTotal,20,9\n", 4, "totals"),
     ("north,12,5\nsouth,7,3\nTotal,9.5,4.0\n", 4, "totals"),
+    ("north,12,5\nsouth,7,3\nAverage,9.5,\n", 4, "totals"),
     ("north,12,5\nsouth,3", 3, "cut off"),
     ("north,12,5\nsouth,3\n4,5\neast,1,1\n", 3, "broken into two lines"),
-], ids=range(8))
+], ids=range(9))
 def test_a_row_that_is_not_data_is_named(ashlar, rows, line, cause):
     content = "depot,parcels,crates\n" + rows
     message = refused(ashlar, content)

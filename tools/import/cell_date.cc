@@ -11,23 +11,24 @@
 namespace ashlar::tools {
 namespace {
 
-// In English, German, French, Spanish, Portuguese, Italian and Dutch.
+// In English, German, French, Spanish, Portuguese, Italian, Dutch and Russian.
 constexpr auto kMonthNames = std::to_array<std::string_view>({
-    " jan january janeiro januar jänner janv janvier ene enero gen gennaio januari ",
-    " feb fev fevereiro february februar févr février febrero febbraio februari ",
-    " mar march mär mrz märz mars marzo março mrt maart ",
-    " apr april avr avril abr abril aprile ",
-    " may mai mayo mag maggio maio mei ",
-    " jun june juni juin junio junho giu giugno ",
-    " jul july juli juil juillet julio julho lug luglio ",
-    " aug august août ago agosto augustus ",
-    " sep sept september septembre septiembre set setembro settembre ",
-    " oct october okt oktober octobre octubre ott ottobre out outubro ",
-    " nov november novembre noviembre novembro ",
-    " dec december dez dezember déc décembre dic diciembre dicembre dezembro ",
+    " jan january janeiro januar jänner janv janvier ene enero gen gennaio januari янв января ",
+    " feb fev fevereiro february februar févr février febrero febbraio februari февр февраля ",
+    " mar march mär mrz märz mars marzo março mrt maart мар марта ",
+    " apr april avr avril abr abril aprile апр апреля ",
+    " may mai mayo mag maggio maio mei мая ",
+    " jun june juni juin junio junho giu giugno июн июня ",
+    " jul july juli juil juillet julio julho lug luglio июл июля ",
+    " aug august août ago agosto augustus авг августа ",
+    " sep sept september septembre septiembre set setembro settembre сент сентября ",
+    " oct october okt oktober octobre octubre ott ottobre out outubro окт октября ",
+    " nov november novembre noviembre novembro нояб ноября ",
+    " dec december dez dezember déc décembre dic diciembre dicembre dezembro дек декабря ",
 });
 constexpr std::string_view kFillerWords =
-    " st nd rd th of de 年 月 日 mon tue wed thu fri sat sun monday tuesday wednesday thursday "
+    " st nd rd th of de 年 月 日 년 월 mon tue wed thu fri sat sun monday tuesday wednesday "
+    "thursday "
     "friday saturday sunday montag dienstag mittwoch donnerstag freitag samstag sonntag ";
 
 int number_of(std::string_view digits) {
@@ -46,7 +47,10 @@ std::string_view take_letters(std::string_view* rest) {
 bool read_time_of_day(std::string_view rest, CellDate* date) {
   const std::string_view hours = take_digits(&rest);
   const std::string_view mark = rest.starts_with('.') ? "." : ":";
-  const std::string_view minutes = take_prefix(&rest, mark) ? take_digits(&rest) : "";
+  const bool has_only_hours = is_listed(to_lower(trim_blanks(rest)), " am pm ");
+  const std::string_view minutes = take_prefix(&rest, mark) ? take_digits(&rest)
+                                   : has_only_hours         ? "00"
+                                                            : "";
   if (rest.starts_with('-')) return false;  // 9:00-10:00 is a period
   const std::string_view seconds = take_prefix(&rest, mark) ? take_digits(&rest) : "00";
   const std::string_view fraction = take_prefix(&rest, ".") ? take_digits(&rest) : "";
@@ -98,6 +102,15 @@ std::optional<std::chrono::year_month_day> CellDate::day(DateOrder assumed) cons
 }
 
 std::optional<CellDate> read_cell_date(std::string_view cell) {
+  // ctime() and date(1) write the year last: Fri Jan 31 09:30:00 2025.
+  constexpr std::size_t kDayBytes = 10;
+  constexpr std::size_t kYearBytes = 5;
+  if (cell.size() >= 24 && cell[3] == ' ' && cell[13] == ':' && cell.end()[-5] == ' ') {
+    const std::string_view year = cell.substr(cell.size() - kYearBytes);
+    auto date = read_cell_date(std::string(cell.substr(0, kDayBytes)).append(year));
+    const std::string_view time = cell.substr(kDayBytes, cell.size() - kDayBytes - kYearBytes);
+    if (date && read_time_of_day(trim_blanks(time), &*date)) return date;
+  }
   CellDate date;
   std::array<std::size_t, 3> digits{};
   std::array<char, 3> marks{};  // the ASCII character after each part
@@ -127,7 +140,8 @@ std::optional<CellDate> read_cell_date(std::string_view cell) {
   date.has_short_year = digits[2] == 2;
   if (digits[0] > 2 || digits[1] > 2 || (digits[2] != 4 && !date.has_short_year))
     return std::nullopt;
-  for (const std::string_view filler : {"日", ".", ",", " at", "T"}) take_prefix(&cell, filler);
+  for (const std::string_view filler : {"日", "일", " г", ".", ",", " at", "T", ":"})
+    take_prefix(&cell, filler);
   if (!cell.empty() && !read_time_of_day(trim_blanks(cell), &date)) return std::nullopt;
   return date;
 }

@@ -23,7 +23,9 @@ constexpr std::size_t kMaximumPlaceholders = 3;
 // A year of two digits in this range may be a birth as well as a deadline.
 constexpr int kFirstUnclearYear = 36;
 constexpr int kLastUnclearYear = 59;
+constexpr int kFirstUnclearBirthYear = 26;
 
+constexpr char kNoCentury[] = "has no century; save the years with four digits";
 constexpr std::string_view kMisfitAdvice =
     "like the others; correct it, store it as null with --null TEXT";
 
@@ -145,6 +147,7 @@ uint64_t ColumnSurvey::add_number(const std::optional<CellNumber>& with_point,
   if (number.unit.empty() ? !unit_.empty() && !has_currency_ : number.unit != unit_)
     remember(cell, line, &other_unit_);
   codes_.add(number);
+  if (number.exponent.contains('+')) remember(cell, line, &rounded_);
   has_fractions_ = has_fractions_ || !number.is_whole();
   if (!with_point) remember(cell, line, &point_.misfit);
   if (!with_comma) remember(cell, line, &comma_.misfit);
@@ -175,6 +178,8 @@ bool ColumnSurvey::add_date(std::string_view cell, uint64_t line) {
   const int year = std::max(date->parts[0], date->parts[2]);
   if (year >= kFirstUnclearYear && year <= kLastUnclearYear)
     remember(cell, line, &unclear_century_);
+  if (date->parts[2] >= kFirstUnclearBirthYear && date->parts[2] < kFirstUnclearYear)
+    remember(cell, line, &unclear_birth_);
   if (!date->order) {
     first_parts_ |= uint64_t{1} << (date->parts[0] % 64);
     last_parts_ |= uint64_t{1} << (date->parts[2] % 64);
@@ -246,6 +251,9 @@ ColumnType ColumnSurvey::type(std::string_view name, bool is_key, const TableHin
   const bool shows_order =
       hints.given_order || (fits(DateOrder::kDayFirst) && !fits(DateOrder::kMonthFirst));
   if (versions_ * 2 >= cells_ && !(has_only_dates() && shows_order) && !names_date(name)) return {};
+  if (has_only_dates() && unclear_birth_.line != 0 && hints.given_order != DateOrder::kYearFirst &&
+      has_listed_word(name, " birth birthdate birthday born dob geburtsdatum "))
+    return unclear_type(unclear_birth_, kNoCentury);
   if (has_only_dates()) return is_label && !names_date(name) ? ColumnType() : date_type(hints);
   // Quotes mean text only in a table that leaves other numbers bare. Writers quote amounts too.
   if (is_quoted() && hints.has_bare_numbers && !has_currency_ && local_date_.line == 0)
@@ -274,8 +282,7 @@ ColumnType ColumnSurvey::mixed_type(bool is_label) const {
 ColumnType ColumnSurvey::date_type(const TableHints& hints) const {
   using enum DateOrder;
   if (local_date_.line == 0) return {.kind = ColumnType::Kind::kDate};
-  if (unclear_century_.line != 0)
-    return unclear_type(unclear_century_, "has no century; save the years with four digits");
+  if (unclear_century_.line != 0) return unclear_type(unclear_century_, kNoCentury);
   if (zone_name_.line != 0)
     return unclear_type(zone_name_, "names its time zone; write an offset such as -05:00");
   DateOrder order = fits(kDayFirst) ? kDayFirst : fits(kMonthFirst) ? kMonthFirst : kYearFirst;
@@ -308,6 +315,10 @@ ColumnType ColumnSurvey::date_type(const TableHints& hints) const {
 // For a column of numbers that may be something else.
 ColumnType ColumnSurvey::quantity_type(std::string_view name, bool is_label,
                                        const TableHints& hints) const {
+  if (rounded_.line != 0 &&
+      has_listed_word(name, " account barcode code ean gtin id imei isbn serial sku upc ",
+                      /*only_last=*/true))
+    return unclear_type(rounded_, "seems to have been rounded by a spreadsheet; save it as text");
   TableHints own_hints = hints;
   // No coordinate has thousands.
   if (hints.given_mark == 0 && ambiguous_number_.line != 0 && point_.fits() && comma_.fits() &&

@@ -123,6 +123,7 @@ class ColumnSurvey {
   CellExample first_number_;
   CellExample ambiguous_number_;  // the first whose value depends on the decimal mark
   CellExample other_unit_;
+  CellExample rounded_;    // the first like 4.00638E+12
   std::string_view unit_;  // static text
   bool has_fractions_ = false;
   bool has_currency_ = false;
@@ -131,6 +132,7 @@ class ColumnSurvey {
   CellExample local_date_;                   // the first that is not ISO 8601
   CellExample ambiguous_date_;
   CellExample unclear_century_;
+  CellExample unclear_birth_;
   CellExample zone_name_;
   uint64_t first_parts_ = 0;  // a bit for each number below 64 that starts a date like 25/01/31
   uint64_t last_parts_ = 0;

@@ -47,6 +47,8 @@ void RowSurvey::add(const CsvRow& row, CsvColumns* columns) {
   is_total = is_total || (sums.columns > 0 && has_word(sums.terms < 2)) ||
              (sums.terms > (is_text ? 1 : 2) && std::ranges::any_of(row.cells, names_totals));
   if (is_total && total_lines_.size() < kMaximumTotalRows) total_lines_.push_back(row.line);
+  is_average_ = is_text && std::ranges::contains(row.cells, std::string_view()) &&
+                is_listed(to_lower(label), " average avg mean mittelwert durchschnitt moyenne ");
   last_.label.assign(is_text ? label : "");
   last_.is_ordinary = is_text && is_ordinary(row, width_);
   // Without such a word, the sums must be too many for chance.
@@ -73,7 +75,7 @@ void RowSurvey::finish(const CsvColumns& columns) {
            (!row.is_ordinary || !total_lines_.empty() || columns.may_have_totals());
   };
   if (is_total(first_)) total_lines_.insert(total_lines_.begin(), first_.line);
-  if (has_sums_ || is_total(last_)) total_lines_.push_back(last_.line);
+  if (has_sums_ || is_average_ || is_total(last_)) total_lines_.push_back(last_.line);
 }
 
 uint64_t RowSurvey::bad_line() const {

@@ -47,6 +47,7 @@ class RowSurvey {
   uint64_t broken_rows_ = 0;  // pairs of short rows that together have the cells of one
   bool has_gaps_ = false;     // in the first column
   bool has_sums_ = false;     // in the last row
+  bool is_average_ = false;   // the last row, by its label and its gaps
   EdgeRow first_;
   EdgeRow last_;
 };
