@@ -40,10 +40,11 @@ class SharedDisk : public SimEnv {
 
 class FullDiskHistories : public testing::Test {
  protected:
-  void for_each_seed(const std::function<void()>& run) {
+  void for_each_seed(std::vector<uint64_t> seeds, const std::function<void()>& run) {
     const uint64_t first = environment_number("ASHLAR_SEED", 1);
     const uint64_t end = first + environment_number("ASHLAR_HISTORIES", 12);
-    for (uint64_t seed = first; seed < end; ++seed) {
+    for (uint64_t seed = first; seed < end; ++seed) seeds.push_back(seed);
+    for (const uint64_t seed : seeds) {
       SCOPED_TRACE(std::format("ASHLAR_SEED={}", seed));
       random_ = Random(seed);
       text_bytes_ = one_of<std::size_t>({0, 20, 100, 100, 3000});
@@ -185,7 +186,8 @@ TEST_F(FullDiskHistories, CompactedKeysAreDeletedSinglyAfterARestOrAClosing) {
 }
 
 TEST_F(FullDiskHistories, OnADisk) {
-  for_each_seed([&] {
+  // Each of these seeds once ended in a dead end of its own kind.
+  for_each_seed({19, 145, 169, 1219, 1292, 1303, 3187}, [&] {
     disk_ = std::make_unique<SharedDisk>(one_of<uint64_t>({16, 200, 100'000, 100'000}) * kMiB);
     durability_ = random_.one_in(4) ? Durability::kProcess : Durability::kDisk;
     open();
@@ -228,7 +230,7 @@ TEST_F(FullDiskHistories, OneQueryDeletesMoreKeysThanTheBallastHolds) {
 }
 
 TEST_F(FullDiskHistories, InMemory) {
-  for_each_seed([&] {
+  for_each_seed({}, [&] {
     db_ = Database::memory({.size_limit = one_of<uint64_t>({4, 8}) * kMiB}).value();
     text_bytes_ = std::max<std::size_t>(text_bytes_, environment_number("ASHLAR_LEAST_BYTES", 500));
     live();

@@ -26,6 +26,7 @@ struct MergePlan {
     bool settle = true;
     // If not: the fragments that the partition has become one, with the runs' entries if any.
     bool join_fragments = false;
+    std::size_t newest_fragments = SIZE_MAX;  // only so many of them are joined
   };
   // In key order. With runs, every partition that any of them reaches into. Where the version has
   // no partition yet, the list is empty and the runs become the first bottoms.

@@ -460,6 +460,28 @@ std::optional<MergePlan> plan_joining_fragments(const std::shared_ptr<const Vers
   return std::nullopt;
 }
 
+// Deletions on a full disk leave fragments that are little more than a file's overhead. Joining
+// those takes next to no room.
+std::optional<MergePlan> plan_joining_tiny_fragments(
+    const std::shared_ptr<const Version>& version) {
+  const auto is_large = [](const auto& table) {
+    return table->summary.file_bytes > 3 * kFileOverheadBytes;
+  };
+  for (std::size_t i = 0; i < version->partitions.size(); ++i) {
+    const Partition& partition = *version->partitions[i];
+    const auto count = static_cast<std::size_t>(
+        std::ranges::find_if(partition.fragments, is_large) - partition.fragments.begin());
+    if (count < 2 || has_damaged_fragment(partition)) continue;
+    MergePlan plan;
+    plan.base = version;
+    plan.targets.push_back(
+        {.partition = i, .settle = false, .join_fragments = true, .newest_fragments = count});
+    plan.reason = "join tiny fragments of partition " + std::to_string(partition.number);
+    return plan;
+  }
+  return std::nullopt;
+}
+
 // What the partition's entries take before they are compressed, and their large values.
 uint64_t plain_bytes(const Partition& partition) {
   uint64_t bytes = 0;
@@ -681,6 +703,8 @@ bool distribution_is_due(const Version& version, const PickerState& state) {
 
 std::optional<MergePlan> pick_merge(std::shared_ptr<const Version> version,
                                     const PickerState& state) {
+  if (auto plan = state.lacks_room ? plan_joining_tiny_fragments(version) : std::nullopt)
+    return plan;
   if (auto plan = plan_dropping_tombstones(version, state)) return plan;
   if (distribution_is_due(*version, state)) {
     return fit_into_room(plan_distribution(std::move(version), state), state);

@@ -106,7 +106,14 @@ Status LogWriter::keep_ballast(uint64_t new_segment_bytes) {
   const uint64_t wanted = std::max<uint64_t>(
       ballast_policy_ ? ballast_policy_(room_bytes(), unwritten) : 0, minimum_ballast_bytes());
   wanted_ballast_bytes_ = wanted;
-  return wanted == 0 && ballast_is_lent() ? Status() : resize_ballast(wanted);
+  Status kept = wanted == 0 && ballast_is_lent() ? Status() : resize_ballast(wanted);
+  if (kept.is(StatusCode::kNoSpace) && ballast_bytes_ == 0) {
+    // Otherwise another program could take all of the space. The rest is for the manifest.
+    constexpr uint64_t kLeftBytes = 64 << 10;
+    const uint64_t room = log_block_down(std::min(wanted, room_bytes()));
+    if (room > kLeftBytes) static_cast<void>(resize_ballast(room - kLeftBytes));
+  }
+  return kept;
 }
 
 void LogWriter::leave_ballast(uint64_t bytes) {

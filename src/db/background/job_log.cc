@@ -16,7 +16,8 @@ std::vector<uint64_t> tables_read_by(const MergePlan& plan) {
   for (const MergePlan::Target& target : plan.targets) {
     if (!target.settle && !target.join_fragments) continue;
     const Partition& partition = *plan.base->partitions[target.partition];
-    for (const auto& table : partition.fragments) numbers.push_back(table->summary.file_number);
+    for (std::size_t i = 0; i < std::min(target.newest_fragments, partition.fragments.size()); ++i)
+      numbers.push_back(partition.fragments[i]->summary.file_number);
     if (target.settle && partition.bottom) numbers.push_back(partition.bottom->summary.file_number);
   }
   return numbers;

@@ -61,8 +61,11 @@ void SpaceSearch::keep_room_for_opening() {
   };
   if (lacks(UINT64_MAX)) flush();
   if (!lacks(kRoomForMerges)) return;
-  parts_.scheduler.schedule_settling(true);
-  static_cast<void>(parts_.scheduler.wait_for_merges(2));
+  // After a compaction has failed, the next ones are picked to fit the room.
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    parts_.scheduler.schedule_settling(true);
+    if (parts_.scheduler.wait_for_merges(2).ok()) break;
+  }
   if (lacks(kRoomForPurges)) release_all();
 }
 
@@ -128,7 +131,9 @@ void SpaceSearch::flush() {
 void SpaceSearch::renew_reserve(const SpaceRequest& request, bool is_last_resort) {
   const BallastPlan plan = parts_.log_maintenance.ballast_plan();
   const uint64_t manifest_bytes = std::max(plan.manifest_bytes, kMinimumManifestRoomBytes);
-  const uint64_t least = request.deletes_ranges ? manifest_bytes : 2 * manifest_bytes;
+  // A flush can release the only segment once another follows it.
+  const bool frees_more = request.deletes_ranges || parts_.log.writer()->segments().size() == 1;
+  const uint64_t least = frees_more ? manifest_bytes : 2 * manifest_bytes;
   // Purges that a snapshot holds up will need their space later.
   const bool is_held_up = parts_.jobs.horizon() < parts_.counters.last_deletion.load();
   const bool takes_all = is_last_resort && (request.deletes_ranges || !is_held_up);
