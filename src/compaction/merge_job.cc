@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <deque>
-#include <ranges>
 #include <utility>
 
 #include "base/limits.h"
@@ -45,10 +44,9 @@ std::vector<Range> ranges_of(const MergePlan& plan) {
     range.settle = target.settle;
     range.follows_previous = previous != SIZE_MAX && previous + 1 == target.partition;
     if (target.settle || target.join_fragments) {
-      for (const auto& fragment :
-           partition.fragments |
-               std::views::take(std::min(target.newest_fragments, partition.fragments.size())))
-        range.tables.push_back(fragment.get());
+      for (std::size_t i = 0; i < std::min(target.newest_fragments, partition.fragments.size());
+           ++i)
+        range.tables.push_back(partition.fragments[i].get());
     }
     if (target.settle && partition.bottom) range.tables.push_back(partition.bottom.get());
     previous = target.partition;

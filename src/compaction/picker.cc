@@ -445,38 +445,28 @@ bool joining_leaves_fewer(const Partition& partition, const PickerState& state) 
          partition.fragments.size() > 2 * (partition.fragment_bytes() / table_bytes + 1);
 }
 
-std::optional<MergePlan> plan_joining_fragments(const std::shared_ptr<const Version>& version,
-                                                const PickerState& state) {
-  for (std::size_t i = 0; i < version->partitions.size(); ++i) {
-    const Partition& partition = *version->partitions[i];
-    if (partition.fragments.size() < kFragmentsBeforeMerge) continue;
-    if (has_damaged_fragment(partition) || !joining_leaves_fewer(partition, state)) continue;
-    MergePlan plan;
-    plan.base = version;
-    plan.targets.push_back({.partition = i, .settle = false, .join_fragments = true});
-    plan.reason = "join fragments of partition " + std::to_string(partition.number);
-    return plan;
-  }
-  return std::nullopt;
-}
-
 // Deletions on a full disk leave fragments that are little more than a file's overhead. Joining
 // those takes next to no room.
-std::optional<MergePlan> plan_joining_tiny_fragments(
-    const std::shared_ptr<const Version>& version) {
-  const auto is_large = [](const auto& table) {
+std::size_t count_newest_tiny_fragments(const Partition& partition) {
+  const auto large = std::ranges::find_if(partition.fragments, [](const auto& table) {
     return table->summary.file_bytes > 3 * kFileOverheadBytes;
-  };
+  });
+  return static_cast<std::size_t>(large - partition.fragments.begin());
+}
+
+// `count_joined` says how many of a partition's newest fragments are due.
+template <typename CountJoined>
+std::optional<MergePlan> plan_joining_fragments(const std::shared_ptr<const Version>& version,
+                                                const CountJoined& count_joined) {
   for (std::size_t i = 0; i < version->partitions.size(); ++i) {
     const Partition& partition = *version->partitions[i];
-    const auto count = static_cast<std::size_t>(
-        std::ranges::find_if(partition.fragments, is_large) - partition.fragments.begin());
+    const std::size_t count = count_joined(partition);
     if (count < 2 || has_damaged_fragment(partition)) continue;
     MergePlan plan;
     plan.base = version;
     plan.targets.push_back(
         {.partition = i, .settle = false, .join_fragments = true, .newest_fragments = count});
-    plan.reason = "join tiny fragments of partition " + std::to_string(partition.number);
+    plan.reason = "join fragments of partition " + std::to_string(partition.number);
     return plan;
   }
   return std::nullopt;
@@ -703,8 +693,9 @@ bool distribution_is_due(const Version& version, const PickerState& state) {
 
 std::optional<MergePlan> pick_merge(std::shared_ptr<const Version> version,
                                     const PickerState& state) {
-  if (auto plan = state.lacks_room ? plan_joining_tiny_fragments(version) : std::nullopt)
-    return plan;
+  if (state.lacks_room) {
+    if (auto plan = plan_joining_fragments(version, count_newest_tiny_fragments)) return plan;
+  }
   if (auto plan = plan_dropping_tombstones(version, state)) return plan;
   if (distribution_is_due(*version, state)) {
     return fit_into_room(plan_distribution(std::move(version), state), state);
@@ -713,7 +704,11 @@ std::optional<MergePlan> pick_merge(std::shared_ptr<const Version> version,
     return wants_settling(partition, 0, state);
   };
   if (auto plan = plan_settling(version, state, is_due)) return plan;
-  if (auto plan = plan_joining_fragments(version, state)) return plan;
+  const auto all_if_many = [&](const Partition& partition) {
+    const std::size_t count = partition.fragments.size();
+    return count >= kFragmentsBeforeMerge && joining_leaves_fewer(partition, state) ? count : 0;
+  };
+  if (auto plan = plan_joining_fragments(version, all_if_many)) return plan;
   if (auto plan = plan_joining_neighbours(version, state)) return plan;
   if (auto plan = plan_value_collection(version, state)) return plan;
   if (!state.may_order_values) return std::nullopt;

@@ -28,8 +28,7 @@ constexpr auto kMonthNames = std::to_array<std::string_view>({
 });
 constexpr std::string_view kFillerWords =
     " st nd rd th of de 年 月 日 년 월 mon tue wed thu fri sat sun monday tuesday wednesday "
-    "thursday "
-    "friday saturday sunday montag dienstag mittwoch donnerstag freitag samstag sonntag ";
+    "thursday friday saturday sunday montag dienstag mittwoch donnerstag freitag samstag sonntag ";
 
 int number_of(std::string_view digits) {
   int number = 0;
