@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "base/immediate.h"
 #include "connect/execute.h"
 #include "connect/polling_feed.h"
 #include "remote/handles.h"
@@ -111,6 +112,7 @@ Result<rpc::Delegate*> ConnectedDatabase::receiver_of(const Call& call) {
   const remote::RemoteSnapshot* const part = remote::remote_part(*call.snapshot);
   if (part != nullptr && part->database == identity_) {
     ASHLAR_TRY(part->counterpart.check_process());
+    if (!own.endpoint->local()) ASHLAR_TRY(immediate::check_wait());
     return (*part->counterpart).get();
   }
   return Status::invalid_argument("the snapshot is not one of " + path_);

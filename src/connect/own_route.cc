@@ -1,6 +1,7 @@
 #include "connect/own_route.h"
 
 #include "api/database_internals.h"
+#include "base/immediate.h"
 #include "remote/handles.h"
 
 namespace ashlar::sharing {
@@ -68,6 +69,8 @@ class OwnTransaction final : public rpc::TransactionDelegate {
     if (call.method == Method::kConfirm) return Answer();
     ASHLAR_TRY(check());
     if (call.method != Method::kCommit) return execute(held_->object, call);
+    if (!DatabaseInternals::state(held_->object)->writes().empty())
+      ASHLAR_TRY(immediate::check_wait());
     held_->object.require_durability(call.write.durability);
     return answer_of(std::exchange(*held_, nullptr)->object.commit());
   }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/immediate.h"
 #include "base/key_space.h"
 #include "base/try.h"
 #include "index/stored_document.h"
@@ -11,6 +12,7 @@ namespace {
 
 // Rows of a scan between two calls of QueryOptions::progress.
 constexpr uint64_t kRowsBetweenCalls = 256;
+constexpr uint64_t kRowsBetweenClocks = 32;
 
 // Counts the rows of a step and takes its time.
 class MeasuredSource : public RowSource {
@@ -65,6 +67,7 @@ void RunContext::note_row(const Row& row) const {
 Status RunContext::count_row(uint64_t rows) const {
   if (outer != nullptr) return outer->count_row(rows);
   looked_at += rows;
+  if (looked_at % kRowsBetweenClocks < rows) ASHLAR_TRY(immediate::check_time());
   const bool goes_on =
       looked_at % kRowsBetweenCalls >= rows || !spec.progress || spec.progress(looked_at);
   return goes_on ? Status() : Status::aborted("the query was ended by its caller");

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "base/immediate.h"
+
 namespace ashlar::remote {
 
 // A write that is sent in its last moment would only become uncertain.
@@ -12,6 +14,7 @@ bool CallTimer::is_used_up(CallScope::Time since) const {
 }
 
 Result<CallScope::Time> CallTimer::start() {
+  ASHLAR_TRY(immediate::check_wait());
   const CallScope::Time now = std::chrono::steady_clock::now();
   if (!has_timed_out_) return now;
   const CallScope::Time since = std::min(now, CallScope::queued_at());

@@ -7,6 +7,7 @@
 
 #include "api/database_internals.h"
 #include "base/best_effort.h"
+#include "base/immediate.h"
 #include "base/key_prefix.h"
 #include "remote/open_query.h"
 #include "remote/write_queue.h"
@@ -63,6 +64,7 @@ class RemoteTransaction final : public rpc::TransactionDelegate,
 
   const Counterpart& counterpart() const { return *counterpart_; }
   rpc::Scan fetch(const Call& call) {
+    ASHLAR_TRY(immediate::check_wait());
     ASHLAR_TRY(check(call));
     return counterpart_->scan(call);
   }
@@ -172,6 +174,7 @@ void RemoteTransaction::note_write(const Call& call) {
 }
 
 Result<Answer> RemoteTransaction::run(const Call& call) {
+  if (is_open_) ASHLAR_TRY(immediate::check_wait());
   if (call.method == Method::kRollback) {
     roll_back();
     return Answer();

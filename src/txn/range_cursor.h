@@ -9,6 +9,7 @@
 
 #include "ashlar/call_scope.h"
 #include "ashlar/query.h"
+#include "base/immediate.h"
 #include "txn/delegate.h"
 
 namespace ashlar {
@@ -18,6 +19,7 @@ inline Result<uint64_t> count_rows(Cursor& cursor) {
   constexpr uint64_t kRowsBetweenPolls = 1 << 16;
   uint64_t count = 0;
   for (; cursor.valid(); cursor.next()) {
+    if (count % 256 == 255) ASHLAR_TRY(immediate::check_time());
     if (++count % kRowsBetweenPolls == 0 && CallScope::is_interrupted())
       return Status::aborted("interrupted");
   }

@@ -4,6 +4,7 @@
 
 #include "base/decimal.h"
 #include "base/head_mark.h"
+#include "base/immediate.h"
 #include "base/job_keys.h"
 #include "base/key_prefix.h"
 #include "base/key_space.h"
@@ -402,6 +403,7 @@ Status Transaction::commit() {
     rollback();
     return usage.failure;
   }
+  if (state_ != nullptr && !state_->writes().empty()) ASHLAR_TRY(immediate::check_wait());
   const WriteOptions raised{usage.needs_disk ? std::optional(Durability::kDisk) : std::nullopt};
   Status done = state_ != nullptr
                     ? state_->commit()
