@@ -65,6 +65,12 @@ if(KV_sqlite_INC AND KV_sqlite_LIB)
   target_compile_options(docbench PRIVATE -Wall -Wextra)
   target_link_libraries(docbench PRIVATE ashlar ${KV_sqlite_LIB})
 
+  # callbench: the C++ and C runner of bench/calls.
+  add_executable(callbench calling/callbench.cc calling/cpp_side.cc calling/c_side.cc
+    calling/sqlite_side.cc)
+  target_compile_options(callbench PRIVATE -Wall -Wextra)
+  target_link_libraries(callbench PRIVATE ashlar ashlar_dep_nlohmann_json ${KV_sqlite_LIB})
+
   # smallbench: what small databases cost, beside SQLite.
   add_executable(smallbench small.cc)
   target_compile_options(smallbench PRIVATE -Wall -Wextra)
