@@ -8,6 +8,7 @@
 #include "base/best_effort.h"
 #include "base/coding.h"
 #include "base/hash.h"
+#include "base/immediate.h"
 #include "base/try.h"
 #include "db/engine.h"
 #include "db/write/commit_size.h"
@@ -236,6 +237,7 @@ bool ClockKeeper::must_rewind() const {
 
 // [TTL-4]
 uint64_t ClockKeeper::rewind() {
+  if (immediate::is_active()) return 0;  // the next call outside does it
   const std::lock_guard rewinding(rewind_mutex_);
   if (!must_rewind()) return 0;
   Env& env = engine_.env();

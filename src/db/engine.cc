@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "base/immediate.h"
 #include "base/job_keys.h"
 #include "base/try.h"
 #include "base/ttl.h"
@@ -40,7 +41,7 @@ std::unique_ptr<UserCursor> Engine::new_cursor(const CursorBoundsView& bounds,
   return std::make_unique<UserCursor>(
       *point.view, point.visible, now_ms != 0 ? now_ms : context_.clock.now_ms_at(point.visible),
       bounds, &views_.source_pool(), triggers_.scan_listener(), &commits_.empty_stretches(),
-      &context_.clock);
+      &context_.clock, has_collection_format());
 }
 
 bool Engine::may_have_job_records() const {
@@ -84,6 +85,7 @@ Status Engine::set(std::string_view key, std::string_view value, const WriteOpti
 
 Result<uint64_t> Engine::expiry_of(std::chrono::milliseconds ttl) const {
   if (ttl.count() == 0) return uint64_t{0};
+  if (clock_keeper_.must_rewind()) ASHLAR_TRY(immediate::check_wait());
   clock_keeper_.rewind_if_ahead();
   const uint64_t now_ms = context_.clock.now_ms();
   ASHLAR_TRY(check_ttl(ttl, now_ms));

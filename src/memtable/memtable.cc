@@ -347,13 +347,15 @@ std::unique_ptr<EntryIterator> Memtable::new_iterator(SequenceNumber oldest_read
   return std::make_unique<MemtableIterator>(shared_from_this(), order_.sorted(), oldest_reader);
 }
 
+bool Memtable::needs_order_forward() const {
+  // Range tombstones lie among the records: each walk passes them.
+  return !ascends() || range_tombstones().size() > kFewRangeTombstones;
+}
+
 std::unique_ptr<EntryIterator> Memtable::new_iterator_at(SequenceNumber visible) const {
   const std::size_t end = complete_end();  // what lies before ascends if it does afterwards
-  // Range tombstones lie among the records: each walk passes them.
-  if (ascends() && range_tombstones().size() <= kFewRangeTombstones) {
-    return std::make_unique<AscendingIterator>(shared_from_this(), visible, end);
-  }
-  return std::make_unique<VisibleIterator>(shared_from_this(), visible);
+  if (needs_order_forward()) return std::make_unique<VisibleIterator>(shared_from_this(), visible);
+  return std::make_unique<AscendingIterator>(shared_from_this(), visible, end);
 }
 
 std::unique_ptr<EntryIterator> Memtable::new_flush_iterator(SequenceNumber oldest_reader) const {

@@ -157,6 +157,10 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   // Gives *runs, null or of an earlier call, everything added before this one; see
   // memtable_order.h.
   void sort(std::shared_ptr<const SortedRuns>* runs) const { order_.renew(runs); }
+  // Whether sort() and the calls that need it take a fraction of a millisecond.
+  bool is_nearly_sorted() const { return order_.is_nearly_sorted(); }
+  // Whether new_iterator_at() needs sort().
+  bool needs_order_forward() const;
   // That so many ranges searched it; many of them make a better order worth its price.
   void note_searches(uint64_t count) const { order_.note_searches(count); }
 

@@ -33,6 +33,9 @@ constexpr std::size_t kMostStemBytes = 256;
 constexpr std::size_t kShareOfStems = 4;
 // Items of older runs whose heads may be made anew for stems, in some 3 ms.
 constexpr std::size_t kMostHeadedAnew = 64 << 10;
+// Unsorted records that is_nearly_sorted() accepts. Their number is estimated from the mean size.
+constexpr std::size_t kMaximumQuickRecords = 1024;
+constexpr std::size_t kMaximumQuickBytes = 256 << 10;
 // Records that are asked for before their turn.
 constexpr std::size_t kRecordsAhead = 16;
 // The keys of a queue share their head, and the older ones all come first.
@@ -238,6 +241,20 @@ std::shared_ptr<const SortedRuns> MemtableOrder::sorted() {
   show(std::move(next));
   sorted_up_to_.store(end, std::memory_order_release);
   return current_;
+}
+
+bool MemtableOrder::is_nearly_sorted() {
+  const std::size_t from = sorted_up_to();
+  const std::size_t bytes = memtable_end() - from;
+  if (bytes == 0) return true;
+  const std::size_t records = memtable_.entry_count();
+  if (bytes > kMaximumQuickBytes || records * bytes / memtable_.used_bytes() > kMaximumQuickRecords)
+    return false;
+  // A shorter common prefix gives every record a new head.
+  const std::unique_lock lock(mutex_, std::try_to_lock);
+  return lock &&
+         (records <= kMaximumQuickRecords ||
+          memtable_.common_prefix_.load(std::memory_order_relaxed) >= current_->prefix_bytes);
 }
 
 uint64_t MemtableOrder::searches_to_merge(const SortedRuns& runs, std::size_t place) {

@@ -120,8 +120,10 @@ class MemtableOrder {
   // Runs that cover every record complete at the time of the call; the memtable leads from a record
   // to the older ones of its key.
   std::shared_ptr<const SortedRuns> sorted();
-  // The same for whoever has runs of an earlier call, or null: *runs changes if there is anything
-  // new, and costs next to nothing if not.
+  // Whether sorted() would take a fraction of a millisecond. It does not wait for the lock.
+  bool is_nearly_sorted();
+  // As sorted(), for whoever has runs of an earlier call, or null: *runs changes if there is
+  // anything new, and costs next to nothing if not.
   void renew(std::shared_ptr<const SortedRuns>* runs) {
     const std::size_t sorted_up_to = sorted_up_to_.load(std::memory_order_acquire);
     // [ORDER-2] Whoever sees how far everything is sorted sees the runs that are.

@@ -6,6 +6,7 @@
 
 #include "base/coding.h"
 #include "base/entry_batch.h"
+#include "base/immediate.h"
 #include "base/limits.h"
 #include "base/prefetch.h"
 
@@ -49,6 +50,7 @@ VisibleIterator::VisibleIterator(std::shared_ptr<const Memtable> memtable, Seque
 
 void VisibleIterator::renew(SequenceNumber visible) {
   visible_ = visible;
+  status_ = {};
   memtable_->sort(&runs_);
 }
 
@@ -148,8 +150,12 @@ void VisibleIterator::pass_key() {
 }
 
 void VisibleIterator::find_visible() {
-  while (front_ != nullptr && !memtable_->visible_entry_at(front_->at->record, visible_, &entry_)) {
+  for (uint64_t passed = 0;
+       front_ != nullptr && !memtable_->visible_entry_at(front_->at->record, visible_, &entry_);
+       ++passed) {
     pass_key();
+    status_ = immediate::check_step(passed);
+    if (!status_.ok()) front_ = nullptr;
   }
 }
 

@@ -129,6 +129,7 @@ uint64_t table_entries_of(const Version& version) {
 
 Result<uint64_t> estimate_entries_in(const ReadView& view, std::string_view from,
                                      std::string_view to) {
+  ASHLAR_TRY(view.check_order(false));
   uint64_t entries = view.active->estimate_keys(from, to);
   for (const auto& memtable : view.immutables) entries += memtable->estimate_keys(from, to);
   std::vector<std::shared_ptr<StoredTable>> tables = view.version->all_tables();

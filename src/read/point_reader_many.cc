@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/hash.h"
+#include "base/immediate.h"
 #include "base/limits.h"
 #include "base/no_wait.h"
 #include "base/try.h"
@@ -21,6 +22,9 @@ namespace {
 constexpr std::size_t kDistance = 4;
 // Keys read under one EpochGuard, which keeps others from giving memory back.
 constexpr std::size_t kKeysPerGuard = 512;
+// run_immediately() looks at its time before each such value; smaller ones take a millisecond for
+// kKeysPerGuard at most.
+constexpr std::size_t kTimedValueBytes = 4096;
 // Keys that prefetch() takes through each step together.
 constexpr std::size_t kKeysPerPrefetch = 16;
 // A read that took longer than this waited for the disk.
@@ -60,6 +64,7 @@ Status PointReader::find_many(std::span<const std::string_view> keys, const Snap
   std::shared_ptr<const ReadView> kept;  // behind the first guard
   std::vector<std::size_t> on_disk;
   for (std::size_t first = 0; first < keys.size(); first += kKeysPerGuard) {
+    if (keys.size() > kKeysPerGuard) ASHLAR_TRY(immediate::check_time());
     const EpochGuard guard;
     if (first == 0) point = views_.read_point(snapshot);
     const auto some = keys.subspan(first, std::min(kKeysPerGuard, keys.size() - first));
@@ -161,6 +166,8 @@ Status PointReader::find_in_memory(const ReadPoint& point, std::span<const std::
                          ? bring(view, keys[i], point.visible, entry, &found, now_ms)
                          : Status::no_such_key();
     if (!brought.ok() && !brought.is(StatusCode::kNotFound)) return brought;
+    if (found.value.size() >= kTimedValueBytes) [[unlikely]]
+      ASHLAR_TRY(immediate::check_time());
     visit(i, brought.ok() ? &found.value : nullptr, found.expires_at_ms);
     return {};
   };
@@ -204,6 +211,7 @@ Status PointReader::find_on_disk(const ReadPoint& point, std::span<const std::st
   std::size_t next = 0;
   Result result;
   for (bool is_worth_it = false; next < keys.size() && !is_worth_it; ++next) {
+    ASHLAR_TRY(immediate::check_time());
     const uint64_t start = env_.monotonic_ns();
     find_one(next, &result);
     const bool has_waited = env_.monotonic_ns() - start > kWaitForDisk;

@@ -3,7 +3,6 @@
 #include <utility>
 
 namespace ashlar {
-namespace {
 
 EntryIterators iterators_of(const ReadView& view, SequenceNumber visible, bool reverse) {
   EntryIterators iterators;
@@ -19,8 +18,6 @@ EntryIterators iterators_of(const ReadView& view, SequenceNumber visible, bool r
   return iterators;
 }
 
-}  // namespace
-
 // How the active memtable is gets asked first: if it changes meanwhile, the sources are thrown away
 // for nothing, but never used for what they do not show.
 RangeSources::RangeSources(std::shared_ptr<const ReadView> view, SequenceNumber visible,
@@ -35,6 +32,16 @@ RangeSources::RangeSources(std::shared_ptr<const ReadView> view, SequenceNumber 
       walk_(*view_->version, entries_) {
   entries_.hide_older(visible);
 }
+
+RangeSources::RangeSources(std::shared_ptr<const ReadView> view)
+    : view_(std::move(view)),
+      is_reverse_(false),
+      reusable_(false),
+      lacks_active_(false),
+      active_ascends_(false),
+      values_(*view_->version),
+      entries_(EntryIterators()),
+      walk_(*view_->version, entries_) {}
 
 bool RangeSources::renew(SequenceNumber visible) {
   if (lacks_active_ && view_->active->entry_count() > 0) return false;

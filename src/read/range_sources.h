@@ -14,6 +14,9 @@
 
 namespace ashlar {
 
+// One for each memtable that has entries, and then one for each level, the newest first.
+EntryIterators iterators_of(const ReadView& view, SequenceNumber visible, bool reverse);
+
 // Ownership: holds the view, and with it every memtable and file that it reads.
 // Threads:   one at a time.
 class RangeSources final : public Recycled<RangeSources> {
@@ -21,6 +24,8 @@ class RangeSources final : public Recycled<RangeSources> {
   // `visible`: the sequence that is read at. `reusable`: they may be renewed.
   RangeSources(std::shared_ptr<const ReadView> view, SequenceNumber visible, bool reverse,
                bool reusable);
+  // Without iterators, for a range that is refused.
+  explicit RangeSources(std::shared_ptr<const ReadView> view);
   // Inlined, it would make the destructor of each empty pointer to one a call.
   [[gnu::noinline]] ~RangeSources() = default;
 

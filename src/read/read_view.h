@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/immediate.h"
 #include "memtable/memtable.h"
 #include "version/version.h"
 
@@ -34,6 +35,16 @@ struct ReadView : std::enable_shared_from_this<ReadView> {
     std::vector<std::shared_ptr<const Memtable>> all{active};
     all.insert(all.end(), immutables.begin(), immutables.end());
     return all;
+  }
+
+  // kBusy inside run_immediately() if ordering the memtables would take long.
+  Status check_order(bool is_forward_only) const {
+    const auto is_quick = [=](const std::shared_ptr<Memtable>& memtable) {
+      return (is_forward_only && !memtable->needs_order_forward()) || memtable->is_nearly_sorted();
+    };
+    if (!immediate::is_active() || (is_quick(active) && std::ranges::all_of(immutables, is_quick)))
+      return {};
+    return immediate::check_wait();
   }
 
   // As of Memtable::get(), in the newest memtable that has such a version.

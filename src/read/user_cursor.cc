@@ -5,9 +5,11 @@
 #include <new>
 #include <utility>
 
+#include "base/immediate.h"
 #include "base/job_keys.h"
 #include "base/key_prefix.h"
 #include "base/limits.h"
+#include "read/settled_count.h"
 #include "read/whole_string.h"
 
 namespace ashlar {
@@ -35,9 +37,11 @@ constexpr uint64_t kCollectionSwitchDiscount = 16;
 UserCursor::UserCursor(const ReadView& view, SequenceNumber visible, uint64_t now_ms,
                        const CursorBoundsView& bounds, SourcePool* pool,
                        const ScanListener& listener, EmptyStretches* empty,
-                       const ExpiryClock* clock)
-    : pool_(*pool),
-      sources_(pool->take(view, visible, bounds.reverse)),
+                       const ExpiryClock* clock, bool may_have_heads)
+    : status_(view.check_order(!bounds.reverse)),
+      pool_(*pool),
+      sources_(status_.ok() ? pool->take(view, visible, bounds.reverse)
+                            : std::make_unique<RangeSources>(view.shared_from_this())),
       view_(sources_->view()),
       values_(sources_->values()),
       entries_(sources_->entries()),
@@ -55,7 +59,9 @@ UserCursor::UserCursor(const ReadView& view, SequenceNumber visible, uint64_t no
       deleted_(view_),
       listener_(listener),
       empty_(empty),
-      left_(bounds.limit) {
+      left_(bounds.limit),
+      may_have_heads_(may_have_heads) {
+  if (!status_.ok()) return;
   values_.leave_out(bounds.keys_only);
   // What ends below the system keys is stored as it is.
   if (user_keys_ && (bounds.to.empty() || bounds.to > kSystemKeysBegin)) {
@@ -231,6 +237,41 @@ void UserCursor::find_next() {
   }
 }
 
+uint64_t UserCursor::leap(uint64_t most, uint64_t* first_deadline_ms) {
+  if (reverse_ || escape_bytes_ != 0 || (next_leap_ && before_end(entry_.key, *next_leap_)))
+    return 0;
+  Result<SettledCount> counted = count_settled(
+      view_, {visible_, now_ms_, clock_, shows_heads_, may_have_heads_}, entry_.key, far_bound_);
+  if (!counted.ok()) {
+    finish(std::move(counted).status());
+    return 1;
+  }
+  if (counted->keys == 0 || counted->keys > std::min(most, left_ - 1)) {
+    next_leap_ = std::move(counted->end);
+    return 0;
+  }
+  if (first_deadline_ms != nullptr)
+    *first_deadline_ms = std::min(*first_deadline_ms, counted->first_deadline_ms);
+  left_ -= counted->keys;
+  if (walks_) end_walk();
+  try {
+    merge_from(counted->end);
+  } catch (const std::bad_alloc&) {
+    valid_ = false;
+    sources_->give_up();
+    throw;
+  }
+  forget_run();
+  return counted->keys;
+}
+
+bool UserCursor::may_go_on(uint64_t step) {
+  Status status = immediate::check_step(step);
+  if (status.ok()) return true;
+  finish(std::move(status));
+  return false;
+}
+
 void UserCursor::follow_run(std::string_view begin, bool is_known) {
   if (run_begin_.empty()) run_begin_ = std::string(begin);
   run_is_long_ = run_is_long_ || dead_in_a_row_ >= kPatience;
@@ -332,7 +373,8 @@ bool UserCursor::pass_deleted_range() {
 }
 
 void UserCursor::learn_from_asking(bool passed) {
-  looked_at_ = passed ? std::min(2 * looked_at_, kMostLookedAt) : kFirstLookedAt;
+  const bool looks_further = passed && !immediate::is_active();
+  looked_at_ = looks_further ? std::min(2 * looked_at_, kMostLookedAt) : kFirstLookedAt;
   if (!passed) {
     patience_ *= 2;
     trusted_runs_ = 0;
@@ -390,7 +432,7 @@ bool UserCursor::is_range_deleted(const EntryView& entry) const {
 
 // From current_ on, which may be any version of a key not shown yet.
 void UserCursor::find_forward() {
-  while (current_ != nullptr) {
+  for (uint64_t steps = 0; current_ != nullptr; ++steps) {
     if (stretch_is_live_) return show();
     if (!in_bounds(current_->key)) return finish({});
     if (current_->sequence > visible_) {
@@ -408,6 +450,7 @@ void UserCursor::find_forward() {
     } else {
       pass_dead_key();
     }
+    if (!may_go_on(steps)) return;
   }
   finish(entries_.status());
 }
@@ -458,9 +501,9 @@ void UserCursor::find_backward() {
     plain_last_ = live_last_ = nullptr;
     entries_.previous();
   }
-  while (entries_.valid()) {
+  for (uint64_t steps = 0; entries_.valid(); ++steps) {
     if (!in_bounds(entries_.entry().key)) return finish({});
-    if (enter_stretch_backward()) return;
+    if (enter_stretch_backward() || !may_go_on(steps)) return;
     key_.assign(entries_.entry().key);
     const bool found = pass_versions_backward();
     if (!entries_.valid() && !entries_.status().ok()) return finish(entries_.status());

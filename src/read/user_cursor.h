@@ -16,6 +16,7 @@
 #include "read/deleted_ranges.h"
 #include "read/empty_stretches.h"
 #include "read/expiry_clock.h"
+#include "read/leaping_cursor.h"
 #include "read/range_sources.h"
 
 namespace ashlar {
@@ -59,7 +60,7 @@ struct CursorBounds {
 
 // Ownership: holds its sources, and with them every memtable and file that it reads.
 // Threads:   one at a time.
-class UserCursor final : public Cursor, public Recycled<UserCursor> {
+class UserCursor final : public LeapingCursor, public Recycled<UserCursor> {
  public:
   struct Report {
     uint64_t dead;      // keys passed that were deleted or expired
@@ -73,14 +74,18 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
 
   // `view` is to be held until the call returns, and the bounds' keys as long; `pool`, `listener`,
   // `empty` and `clock` must outlive the cursor. `visible`: the sequence to read at. `now_ms`: the
-  // time by which entries are expired; `clock` is told of those.
+  // time by which entries are expired; `clock` is told of those. Without `may_have_heads`, no
+  // table of the view has the head of a collection.
   UserCursor(const ReadView& view, SequenceNumber visible, uint64_t now_ms,
              const CursorBoundsView& bounds, SourcePool* pool, const ScanListener& listener,
-             EmptyStretches* empty, const ExpiryClock* clock = nullptr);
+             EmptyStretches* empty, const ExpiryClock* clock = nullptr, bool may_have_heads = true);
   ~UserCursor() override;
 
   void next() override;
   const Status& status() const override { return status_; }
+  uint64_t leap(uint64_t most) override { return leap(most, nullptr); }
+  // Lowers *first_deadline_ms, unless that is null, to the deadlines of the entries passed.
+  uint64_t leap(uint64_t most, uint64_t* first_deadline_ms);
 
   // Of the current entry; that of a head has its mark.
   uint64_t expires_at_ms() const { return expires_at_ms_; }
@@ -130,6 +135,8 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   // To what next() shows, from any place.
   [[gnu::noinline]] void find_next();
   void find_forward();
+  // For a step that has shown nothing. False if run_immediately() has ended the range.
+  bool may_go_on(uint64_t step);
   void find_backward();
   bool enter_stretch_backward();
   // Moves in front of key_, of which entries_ is at the oldest version, and keeps the one that is
@@ -209,6 +216,7 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   }
   [[gnu::noinline]] void finish(Status status);
 
+  Status status_;
   SourcePool& pool_;
   std::unique_ptr<RangeSources> sources_;
   const ReadView& view_;
@@ -275,7 +283,9 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   // would keep others from them, and have them forgotten.
   uint32_t asks_left_ = 16;
   uint64_t left_;
-  Status status_;
+  const bool may_have_heads_;
+  // Where a leap may succeed again after one that did not; empty: nowhere.
+  std::optional<std::string> next_leap_;
 };
 
 }  // namespace ashlar

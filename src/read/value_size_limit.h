@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "ashlar/status.h"
+#include "base/immediate.h"
 
 namespace ashlar {
 
@@ -20,9 +21,11 @@ class ValueSizeLimit {
 
   bool was_exceeded() const { return was_exceeded_; }
 
-  // For the read path: whether the calling thread may read a value of this length.
+  // For the read path: whether the calling thread may read a huge value of this length. Inside
+  // run_immediately() it may not.
   static Status check(uint64_t value_bytes) {
-    return innermost_ == nullptr || value_bytes <= innermost_->bytes_ ? Status() : refuse();
+    if (innermost_ != nullptr && value_bytes > innermost_->bytes_) return refuse();
+    return immediate::check_wait();
   }
 
  private:

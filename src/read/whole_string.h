@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/chunked_string.h"
+#include "base/immediate.h"
 #include "base/limits.h"
 #include "base/try.h"
 #include "read/read_view.h"
@@ -18,6 +19,7 @@ Status assemble_string(const ChunkedHead& head, const ReadChunk& read_chunk, std
   if (head.length >= kHugeValueBytes) ASHLAR_TRY(ValueSizeLimit::check(head.length));
   value->assign(head.length, '\0');
   for (uint64_t number = 0; number < head.chunk_end(); ++number) {
+    ASHLAR_TRY(immediate::check_step(number));
     const Result<std::string_view> chunk = read_chunk(chunk_key(head.id, number));
     if (chunk.ok()) {
       copy_from_chunk(number, *chunk, 0, *value);

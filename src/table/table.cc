@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/head_mark.h"
+#include "base/immediate.h"
 #include "base/limits.h"
 #include "base/prefetch.h"
 #include "base/try.h"
@@ -475,27 +477,63 @@ Result<double> Table::share_before(std::string_view key) const {
   return (cursor.page() - 1 + in_leaf) / data_page_count_;
 }
 
-Result<uint64_t> Table::estimate_entries(std::string_view from, std::string_view to) const {
-  struct Place {
-    uint32_t page;
-    uint32_t slot;
-    uint32_t count;  // of the page
-  };
-  const bool has_first = from <= summary_.smallest_key;
-  const bool has_last = before_end(summary_.largest_key, to);
-  if (has_first && has_last) return summary_.entry_count;
-  const auto reader = new_reader();
-  TableCursor cursor(*file_, *reader, *reader);
+Result<std::pair<Table::Place, Table::Place>> Table::find_places(PageReader& reader,
+                                                                 std::string_view from,
+                                                                 std::string_view to) const {
+  const Place end{data_page_count_ + 1, 0, 0};
+  TableCursor cursor(*file_, reader, reader);
   const auto find = [&](std::string_view key) -> Result<Place> {
+    cursor.expect(1);
     ASHLAR_TRY(cursor.seek(key, kMaximumSequence));
-    if (!cursor.valid()) return Place{data_page_count_ + 1, 0, 0};
-    return Place{cursor.page(), cursor.slot(), cursor.count()};
+    return cursor.valid() ? Place{cursor.page(), cursor.slot(), cursor.count()} : end;
   };
   ASHLAR_TRY_ASSIGN(const Place first, find(from));
-  Place last{data_page_count_ + 1, 0, 0};
-  if (!has_last) {
-    ASHLAR_TRY_ASSIGN(last, find(to));
+  ASHLAR_TRY_ASSIGN(const Place last, before_end(summary_.largest_key, to) ? end : find(to));
+  return std::pair(first, last);
+}
+
+Result<uint64_t> Table::count_entries(std::string_view from, std::string_view to) const {
+  const auto reader = new_reader();
+  ASHLAR_TRY_ASSIGN(const auto places, find_places(*reader, from, to));
+  const auto& [first, last] = places;
+  const auto entries_on = [&](PageRange pages) -> Result<uint64_t> {
+    uint64_t entries = 0;
+    for (uint32_t number = pages.first; number < pages.end; ++number) {
+      ASHLAR_TRY(immediate::check_step(number));
+      ASHLAR_TRY_ASSIGN(const char* const page, reader->page(number));
+      const LeafView leaf(page);
+      entries += leaf.is_leaf() ? leaf.count() : 0;
+    }
+    return entries;
+  };
+  if (last.page - first.page <= data_page_count_ / 2) {
+    ASHLAR_TRY_ASSIGN(const uint64_t within, entries_on({first.page, last.page}));
+    return within - first.slot + last.slot;
   }
+  ASHLAR_TRY_ASSIGN(const uint64_t before, entries_on({1, first.page}));
+  ASHLAR_TRY_ASSIGN(const uint64_t behind, entries_on({last.page, data_page_count_ + 1}));
+  return summary_.entry_count - before - behind - first.slot + last.slot;
+}
+
+Result<bool> Table::has_heads() const {
+  constexpr std::size_t kBufferBytes = 256 << 10;
+  if (!knows_heads()) {
+    ASHLAR_TRY(immediate::check_wait());
+    const auto entries = new_scanner(kBufferBytes);
+    entries->seek_first();
+    while (entries->valid() && !marks_head(entries->entry().expires_at_ms)) entries->next();
+    ASHLAR_TRY(entries->status());
+    heads_.store(entries->valid() ? Heads::kSome : Heads::kNone, std::memory_order_relaxed);
+  }
+  return heads_.load(std::memory_order_relaxed) == Heads::kSome;
+}
+
+Result<uint64_t> Table::estimate_entries(std::string_view from, std::string_view to) const {
+  if (from <= summary_.smallest_key && before_end(summary_.largest_key, to))
+    return summary_.entry_count;
+  const auto reader = new_reader();
+  ASHLAR_TRY_ASSIGN(const auto places, find_places(*reader, from, to));
+  const auto& [first, last] = places;
   if (last.page <= first.page) return last.slot > first.slot ? last.slot - first.slot : 0;
   // The records of a few pages in between stand for those of all of them.
   constexpr uint32_t kSampledPages = 8;

@@ -123,6 +123,11 @@ class Table {
   // About how many entries there are in [from, to) (empty `to`: no end): exact within a few pages,
   // else by some of the pages between. Errors of reading those.
   Result<uint64_t> estimate_entries(std::string_view from, std::string_view to) const;
+  // Their exact number, from the headers of half of the data pages at most.
+  Result<uint64_t> count_entries(std::string_view from, std::string_view to) const;
+  // Whether an entry is the head of a collection. Unless knows_heads(), it reads the whole table.
+  Result<bool> has_heads() const;
+  bool knows_heads() const { return heads_.load(std::memory_order_relaxed) != Heads::kUnknown; }
   // Calls `visit` for up to `count` entries that are spread over [from, to), always the same ones.
   // `weight` is the number of entries that one stands for. Errors of reading and of `visit`.
   using VisitSample = std::function<Status(const EntryView& entry, double weight)>;
@@ -169,6 +174,16 @@ class Table {
   Table(std::unique_ptr<TableFile> file, const TableSummary& summary, PageCache* cache,
         MemoryBudget* budget, ValueCache* records);
 
+  enum class Heads : unsigned char { kUnknown, kNone, kSome };
+  // Of the first entry that is not before some key.
+  struct Place {
+    uint32_t page;
+    uint32_t slot;
+    uint32_t count;  // of the page
+  };
+
+  Result<std::pair<Place, Place>> find_places(PageReader& reader, std::string_view from,
+                                              std::string_view to) const;
   Status make_filter();
   std::unique_ptr<PageReader> new_reader() const;
   bool is_data_offset(std::size_t offset) const {
@@ -223,6 +238,7 @@ class Table {
   const uint32_t data_page_count_;
   const uint32_t mean_record_bytes_;
   const uint32_t usual_record_bytes_;
+  mutable std::atomic<Heads> heads_{Heads::kUnknown};
 };
 
 }  // namespace ashlar

@@ -1,6 +1,7 @@
 // Cursors that show the rows of a range.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -10,18 +11,26 @@
 #include "ashlar/call_scope.h"
 #include "ashlar/query.h"
 #include "base/immediate.h"
+#include "read/leaping_cursor.h"
 #include "txn/delegate.h"
 
 namespace ashlar {
 
 // kAborted if the thread's CallScope asks for that.
 inline Result<uint64_t> count_rows(Cursor& cursor) {
+  constexpr uint64_t kRowsBetweenLeaps = 64;
   constexpr uint64_t kRowsBetweenPolls = 1 << 16;
   uint64_t count = 0;
-  for (; cursor.valid(); cursor.next()) {
-    if (count % 256 == 255) ASHLAR_TRY(immediate::check_time());
-    if (++count % kRowsBetweenPolls == 0 && CallScope::is_interrupted())
-      return Status::aborted("interrupted");
+  for (uint64_t steps = 1; cursor.valid(); ++steps) {
+    uint64_t passed = 0;
+    if (steps % kRowsBetweenLeaps == 0) {
+      ASHLAR_TRY(immediate::check_time());
+      passed = leap(cursor);
+      if ((passed > 0 || steps % kRowsBetweenPolls == 0) && CallScope::is_interrupted())
+        return Status::aborted("interrupted");
+    }
+    if (passed == 0) cursor.next();
+    count += std::max<uint64_t>(passed, 1);
   }
   return cursor.status().ok() ? Result<uint64_t>(count) : cursor.status();
 }

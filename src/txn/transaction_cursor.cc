@@ -1,9 +1,11 @@
 #include "txn/transaction_cursor.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
 #include "base/head_mark.h"
+#include "base/immediate.h"
 #include "base/range_tombstones.h"
 #include "read/whole_string.h"
 
@@ -36,6 +38,20 @@ void TransactionCursor::next() {
     return;
   }
   find();
+}
+
+uint64_t TransactionCursor::leap(uint64_t most) {
+  if (own_ != nullptr || writes_.has_ranges() || next_write() != nullptr) return 0;
+  // The base is about to leave its key, of which last_ is a view.
+  last_ = own_key_.assign(last_);
+  uint64_t deadline_ms = UINT64_MAX;
+  const uint64_t passed = base_->leap(std::min(most, left_ - 1), &deadline_ms);
+  if (passed == 0) return 0;
+  if (first_expiry_ != nullptr && deadline_ms != UINT64_MAX) first_expiry_->note(deadline_ms);
+  left_ -= passed;
+  base_is_passed_ = false;
+  find();
+  return passed;
 }
 
 bool TransactionCursor::is_before(std::string_view a, std::string_view b) const {
@@ -131,6 +147,8 @@ void TransactionCursor::find() {
   hidden_ = 0;
   hidden_since_.clear();
   while (step() && !show()) {
+    failure_ = immediate::check_step(hidden_);
+    if (!failure_.ok()) return;
     if (++hidden_ % patience_ == 0 && !pass_empty()) return;
   }
 }

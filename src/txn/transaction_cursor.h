@@ -19,7 +19,7 @@ namespace ashlar {
 //
 // Ownership: write set, read range and first expiry are the transaction's and must outlive the
 // cursor. Threads:   one at a time.
-class TransactionCursor final : public Cursor, public Recycled<TransactionCursor> {
+class TransactionCursor final : public LeapingCursor, public Recycled<TransactionCursor> {
  public:
   // Reads the snapshot, within bounds in stored keys; null if that is not held any more.
   using OpenBase = std::function<std::unique_ptr<UserCursor>(const CursorBoundsView& bounds)>;
@@ -34,6 +34,7 @@ class TransactionCursor final : public Cursor, public Recycled<TransactionCursor
   }
 
   void next() override;
+  uint64_t leap(uint64_t most) override;
   const Status& status() const override { return failure_.ok() ? base_->status() : failure_; }
 
   // The expiry field of the current entry, with the mark of a head.

@@ -9,6 +9,7 @@
 #include "base/chunked_string.h"
 #include "base/hash.h"
 #include "base/head_mark.h"
+#include "base/immediate.h"
 #include "base/job_keys.h"
 #include "base/mutants.h"
 #include "base/try.h"
@@ -29,6 +30,18 @@ namespace {
   if (!is_chunked_head(head.value, head.expires_at_ms)) return refuse_head(head.key);
   if (expires_at_ms != nullptr) *expires_at_ms = deadline_of(head.expires_at_ms);
   return read_written_string(transaction, head.value, value);
+}
+
+// Inside run_immediately(), before a read that looks at the transaction's own writes.
+Status check_backlog(const WriteSet& writes, bool in_order) {
+  constexpr std::size_t kMaximumBacklog = 1024;
+  return writes.backlog(in_order) <= kMaximumBacklog ? Status() : immediate::check_wait();
+}
+
+// Inside run_immediately(), before a write. A batch may have any number of them.
+Status check_write(const WriteSet& writes, std::size_t bytes) {
+  ASHLAR_TRY(immediate::check_step(writes.size()));
+  return immediate::check_copy(bytes);
 }
 
 }  // namespace
@@ -131,6 +144,7 @@ Status TransactionState::set_until(std::string_view key, std::string_view value,
   ASHLAR_TRY(writable());
   ASHLAR_TRY(check_stored_key(key));
   ASHLAR_TRY(check_value(value));
+  ASHLAR_TRY(check_write(writes_, key.size() + value.size()));
   const WriteCompanion* const rules = companion();
   const ExpiringReads::Indirect indirect(expiring_reads_);
   return all_or_nothing([&]() -> Status {
@@ -145,6 +159,7 @@ Status TransactionState::set_until(std::string_view key, std::string_view value,
 Status TransactionState::del(std::string_view key) {
   ASHLAR_TRY(writable());
   ASHLAR_TRY(check_stored_key(key));
+  ASHLAR_TRY(check_write(writes_, key.size()));
   const WriteCompanion* const rules = companion();
   const ExpiringReads::Indirect indirect(expiring_reads_);
   return all_or_nothing([&]() -> Status {
@@ -157,6 +172,7 @@ Status TransactionState::del(std::string_view key) {
 Status TransactionState::del_range(std::string_view from, std::string_view to) {
   ASHLAR_TRY(writable());
   if (!to.empty() && from >= to) return {};
+  ASHLAR_TRY(check_write(writes_, from.size() + to.size()));
   const WriteCompanion* const rules = companion();
   const ExpiringReads::Indirect indirect(expiring_reads_);
   return all_or_nothing([&]() -> Status {
@@ -206,7 +222,9 @@ bool TransactionState::has_written(std::string_view key, const WriteSet::Write**
   };
   ASHLAR_TRY(usable());
   ASHLAR_TRY(check_stored_key(key));
+  ASHLAR_TRY(check_backlog(writes_, false));
   if (const WriteSet::Write* own = nullptr; has_written(key, &own)) {
+    if (own != nullptr && plain != nullptr) ASHLAR_TRY(immediate::check_copy(own->value.size()));
     if (!rebasable_.empty()) note_own_read(key);
     if (own == nullptr) return Status::no_such_key();
     if (marks_head(own->expires_at_ms) && plain != nullptr && head == nullptr)
@@ -246,10 +264,12 @@ Status TransactionState::get_entry(std::string_view key, bool wants_plain, std::
 
 Status TransactionState::get_many(std::span<const std::string_view> keys, const VisitValue& visit) {
   ASHLAR_TRY(usable());
+  ASHLAR_TRY(check_backlog(writes_, false));
   std::vector<std::string_view> unwritten;
   std::vector<std::size_t> indexes;  // of those, among `keys`
   for (std::size_t i = 0; i < keys.size(); ++i) {
     ASHLAR_TRY(check_stored_key(keys[i]));
+    ASHLAR_TRY(immediate::check_step(i));
     const WriteSet::Write* own = nullptr;
     if (has_written(keys[i], &own)) {
       if (!rebasable_.empty()) note_own_read(keys[i]);
@@ -262,6 +282,7 @@ Status TransactionState::get_many(std::span<const std::string_view> keys, const 
         continue;
       }
       const std::string_view value = own == nullptr ? std::string_view() : own->value;
+      ASHLAR_TRY(immediate::check_copy(value.size()));
       own == nullptr ? visit(i, nullptr, 0) : visit(i, &value, own->expires_at_ms);
     } else {
       unwritten.push_back(keys[i]);
@@ -281,9 +302,9 @@ Status TransactionState::get_many(std::span<const std::string_view> keys, const 
 }
 
 std::unique_ptr<Cursor> TransactionState::new_cursor(CursorBounds bounds) {
-  if (Status status = usable(); !status.ok()) {
-    return std::make_unique<FailedCursor>(std::move(status));
-  }
+  Status status = usable();
+  if (status.ok()) status = check_backlog(writes_, true);
+  if (!status.ok()) return std::make_unique<FailedCursor>(std::move(status));
   const bool skips =
       std::exchange(bounds.skips_jobs, false) && crosses_job_keys(bounds.from, bounds.to);
   const bool maps =

@@ -21,6 +21,14 @@ void UserKeyCursor::next() {
   find();
 }
 
+uint64_t UserKeyCursor::leap(uint64_t most) {
+  valid_ = false;  // if memory runs out
+  const uint64_t passed = ashlar::leap(*current_, most);
+  left_ -= passed;
+  find();
+  return passed;
+}
+
 void UserKeyCursor::find() {
   while (!current_->valid() && current_->status().ok() && left_ > 0 && opened_ < ranges_) {
     open_next();

@@ -6,6 +6,7 @@
 
 #include "ashlar/range.h"
 #include "base/key_space.h"
+#include "read/leaping_cursor.h"
 
 namespace ashlar {
 
@@ -13,7 +14,7 @@ namespace ashlar {
 // shows users' keys.
 //
 // Threads: one at a time.
-class UserKeyCursor final : public Cursor {
+class UserKeyCursor final : public LeapingCursor {
  public:
   // Opens the stored range with this number, at most `limit` entries of it.
   using Opener = std::function<std::unique_ptr<Cursor>(std::size_t range, uint64_t limit)>;
@@ -22,6 +23,7 @@ class UserKeyCursor final : public Cursor {
   UserKeyCursor(std::size_t ranges, uint64_t limit, Opener open);
 
   void next() override;
+  uint64_t leap(uint64_t most) override;
   const Status& status() const override { return current_->status(); }
 
  private:

@@ -44,6 +44,14 @@ class WriteSet {
   uint64_t changes() const { return journal_.size() + 2 * undone_; }
   // How many writes, from the first on, need not be put in order any more.
   std::size_t ordered() const { return replaced_.size(); }
+  // Whether it has a range deletion, or had one that was undone.
+  bool has_ranges() const { return has_ranges_; }
+  // About how many writes the next find(), or with `in_order` next_point(), may have to process.
+  std::size_t backlog(bool in_order) const {
+    if (in_order || has_ranges_) return size() - ordered();
+    // Hashing a write takes an eighth of the time that ordering it does.
+    return (slots_.size() < 2 * size() ? size() : size() - displaced_.size()) / 8;
+  }
 
   // What its keys take in a commit; ranges are left out.
   std::size_t commit_bytes() const {
