@@ -24,10 +24,13 @@ class PartsReader : public JsonWalker {
     if (at_end() || peek() != '{') return false;
     if (!document->is_object()) *document = JsonValue::object();
     document->as_object().clear();
-    if (!read_object(wanted, &document->as_object(), 0)) return false;
+    if (!read_object(wanted, &document->as_object(), 0)) return has_stopped_;
     pass_blanks();
     return at_end();
   }
+  // Makes read() succeed once it has this many members of the document.
+  void stop_after(std::size_t members) { last_member_ = members; }
+  using JsonWalker::position;
 
  private:
   bool read_value(const WantedParts::Node& wanted, JsonValue* out, int depth) {
@@ -60,7 +63,9 @@ class PartsReader : public JsonWalker {
       const WantedParts::Node* const part = wanted.whole ? &wanted : wanted.find(name);
       if (part == nullptr) return pass_value(depth + 1);
       JsonValue& value = members->emplace_back(std::string(name), JsonValue()).value;
-      return read_value(*part, &value, depth + 1);
+      if (!read_value(*part, &value, depth + 1)) return false;
+      has_stopped_ = depth == 0 && members->size() == last_member_;
+      return !has_stopped_;
     });
   }
 
@@ -99,13 +104,19 @@ class PartsReader : public JsonWalker {
     for (const char digit : text.substr(negative ? 1 : 0)) value = value * 10 + (digit - '0');
     return negative ? -value : value;
   }
+
+  std::size_t last_member_ = 0;
+  bool has_stopped_ = false;
 };
 
 }  // namespace
 
 const WantedParts::Node* WantedParts::Node::find(std::string_view member_name) const {
   for (const Node& member : members) {
-    if (member.name == member_name) return &member;
+    // Most names differ in their first byte, which takes no call to find out.
+    if (member.name.size() == member_name.size() &&
+        (member_name.empty() || member.name[0] == member_name[0]) && member.name == member_name)
+      return &member;
   }
   return nullptr;
 }
@@ -131,6 +142,15 @@ bool read_parts(std::string_view text, const WantedParts& wanted, JsonValue* doc
   PartsReader reader(text);
   if (!reader.read(wanted.root(), document)) return false;
   return !reader.has_high_bytes() || simdjson::validate_utf8(text.data(), text.size());
+}
+
+bool read_leading_parts(std::string_view text, const WantedParts& wanted, JsonValue* document) {
+  PartsReader reader(text);
+  if (!wanted.root().whole) reader.stop_after(wanted.root().members.size());
+  if (!reader.read(wanted.root(), document)) return false;
+  return !reader.has_high_bytes() ||
+         simdjson::validate_utf8(text.data(),
+                                 static_cast<std::size_t>(reader.position() - text.data()));
 }
 
 }  // namespace ashlar

@@ -41,5 +41,7 @@ class WantedParts {
 // not know well enough (names with escapes, deep or wide objects, say). Then parse_json() decides,
 // and `*document` may be anything. Where it returns true, parse_json() accepts the text.
 bool read_parts(std::string_view text, const WantedParts& wanted, JsonValue* document);
+// As read_parts(), but it stops after the last wanted member. The rest of the text may be no JSON.
+bool read_leading_parts(std::string_view text, const WantedParts& wanted, JsonValue* document);
 
 }  // namespace ashlar

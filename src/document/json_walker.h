@@ -108,7 +108,7 @@ class JsonWalker {
     at_ += word.size();
     return true;
   }
-  void pass_blanks() {
+  [[gnu::always_inline]] void pass_blanks() {
     // Most texts have none.
     if (at_ == end_ || static_cast<unsigned char>(*at_) > ' ') return;
     while (at_ != end_ && (*at_ == ' ' || *at_ == '\n' || *at_ == '\t' || *at_ == '\r')) ++at_;
@@ -176,7 +176,7 @@ class JsonWalker {
 
   // --- Strings, behind the first quote ---
   // One without escapes.
-  bool take_plain_string(std::string_view* content) {
+  [[gnu::always_inline]] bool take_plain_string(std::string_view* content) {
     const char* const start = at_;
     pass_plain();
     *content = {start, static_cast<std::size_t>(at_ - start)};
@@ -200,7 +200,7 @@ class JsonWalker {
     std::size_t digits = 0;   // in front of the point
     bool is_integer = false;  // neither point nor exponent
   };
-  bool take_number(NumberText* number) {
+  [[gnu::always_inline]] bool take_number(NumberText* number) {
     const char* const start = at_;
     take('-');
     const char* const digits = at_;
@@ -212,7 +212,7 @@ class JsonWalker {
     number->text = {start, static_cast<std::size_t>(at_ - start)};
     return true;
   }
-  bool pass_number() {
+  [[gnu::always_inline]] bool pass_number() {
     NumberText number;
     return take_number(&number);
   }
@@ -224,7 +224,8 @@ class JsonWalker {
   };
 
   // False as well if there are too many to tell.
-  bool is_new_name(std::string_view name, std::size_t first, NameHashes& hashes) {
+  [[gnu::always_inline]] bool is_new_name(std::string_view name, std::size_t first,
+                                          NameHashes& hashes) {
     using namespace json_walker_internal;
     if (open_names_ == kMaximumOpenNames || open_names_ - first == kMaximumMembers) return false;
     const unsigned hash = hash_of(name);
@@ -247,7 +248,7 @@ class JsonWalker {
   }
 
   // Of eight bits.
-  unsigned hash_of(std::string_view name) const {
+  [[gnu::always_inline]] unsigned hash_of(std::string_view name) const {
     constexpr uint64_t kMultiplier = 0x9e3779b97f4a7c15;
     // The name's first bytes behind zeros, wherever in the text it stands.
     const std::size_t missing = name.size() < sizeof(uint64_t) ? sizeof(uint64_t) - name.size() : 0;
@@ -264,7 +265,9 @@ class JsonWalker {
   }
 
   // Goes to the next byte that is no plain character.
-  void pass_plain() { at_ = json_walker_internal::end_of_plain(at_, end_, &seen_); }
+  [[gnu::always_inline]] void pass_plain() {
+    at_ = json_walker_internal::end_of_plain(at_, end_, &seen_);
+  }
 
   void pass_digits() {
     while (at_ != end_ && json_walker_internal::is_digit(*at_)) ++at_;

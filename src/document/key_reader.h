@@ -2,9 +2,12 @@
 #pragma once
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "ashlar/status.h"
 
@@ -63,10 +66,10 @@ class KeyReader {
   }
   uint64_t integer(bool inverted = false) {
     uint64_t value = 0;
-    for (const char each : bytes(sizeof(value), inverted)) {
-      value = value << 8 | static_cast<unsigned char>(each);
-    }
-    return value;
+    ok_ = ok_ && bytes_.size() - at_ >= sizeof value;
+    if (!ok_) return 0;
+    std::memcpy(&value, bytes_.data() + std::exchange(at_, at_ + sizeof value), sizeof value);
+    return std::byteswap(inverted != (mask_ != '\0') ? ~value : value);
   }
 
   Status error(std::string_view what) const {

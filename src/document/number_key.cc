@@ -222,7 +222,12 @@ Result<JsonValue> take_number_key(KeyReader* reader) {
   auto number = type == kNumberAmongDoubles
                     ? take_among_doubles(reader)
                     : take_beyond_doubles(reader, type == kNumberBelowDoubles);
-  if (!number.ok()) return number;
+  // A finite double has no second form, unless it is zero.
+  const bool is_double =
+      type == kNumberAmongDoubles && reader->offset() - start == 2 + sizeof(double);
+  if (!number.ok() ||
+      (is_double && (number->kind() != JsonValue::Kind::kInt || number->as_int() != 0)))
+    return number;
   // Each number has one key, so another one is damage.
   if (!reader->matches(start, number_key(*number))) {
     return reader->error("a number that is not in its one form");

@@ -223,11 +223,9 @@ bool Filter::matches(const JsonValue& document, std::string_view key) const {
 }
 
 Result<Filter> Filter::parse(std::string_view text) {
+  if (FilterNodePtr simple = parse_simple_filter(text)) return Filter(std::move(simple));
   const std::size_t first = text.find_first_not_of(" \t\r\n");
   const bool is_json = first != std::string_view::npos && text[first] == '{';
-  if (FilterNodePtr simple = is_json ? nullptr : parse_simple_filter(text)) {
-    return Filter(std::move(simple));
-  }
   auto root = is_json ? parse_json_filter(text) : parse_text_filter(text);
   if (!root.ok()) return root.status();
   return Filter(std::move(root).value());

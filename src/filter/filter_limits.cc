@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/immediate.h"
 #include "base/try.h"
 #include "filter/filter_folding.h"
 #include "filter/path_values.h"
@@ -16,6 +17,8 @@ namespace {
 constexpr std::size_t kMembersPerCondition = 8;
 // `contains` searches so many bytes in the time of one step.
 constexpr std::size_t kSearchedBytesPerStep = 64;
+// Parsing and planning take this many times as long for a byte as the parsing of a document.
+constexpr std::size_t kFilterCostPerByte = 8;
 
 struct ValueSize {
   std::size_t values = 0;
@@ -109,6 +112,7 @@ FilterSize filter_size(const FilterNode& filter) {
 }
 
 Result<Filter> parse_limited_filter(std::string_view text) {
+  ASHLAR_TRY(immediate::check_parse(kFilterCostPerByte * text.size()));
   PatternBudget budget;  // NOLINT(misc-const-correctness): compiling patterns changes it
   Result<Filter> filter = Filter::parse(text);
   ASHLAR_TRY(budget.status());

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/recycled.h"
 #include "base/try.h"
 #include "document/json_order.h"
 #include "document/utf8.h"
@@ -14,7 +15,7 @@ namespace ashlar {
 namespace {
 
 std::shared_ptr<FilterNode> new_node(FilterOperator op, SingularPath path = {}) {
-  auto node = std::make_shared<FilterNode>();
+  auto node = std::allocate_shared<FilterNode>(RecyclingAllocator<FilterNode>());
   node->op = op;
   node->path = std::move(path);
   return node;
@@ -22,7 +23,9 @@ std::shared_ptr<FilterNode> new_node(FilterOperator op, SingularPath path = {}) 
 
 // [FIL-1] kAnd or kOr of the children, those of the same operator replaced by theirs.
 FilterNodePtr join(FilterOperator op, std::vector<FilterNodePtr> children) {
+  if (children.size() == 1) return std::move(children.front());
   auto node = new_node(op);
+  node->children.reserve(children.size());
   for (FilterNodePtr& child : children) {
     if (child->op == op) {
       node->children.insert(node->children.end(), child->children.begin(), child->children.end());
@@ -30,7 +33,6 @@ FilterNodePtr join(FilterOperator op, std::vector<FilterNodePtr> children) {
       node->children.push_back(std::move(child));
     }
   }
-  if (node->children.size() == 1) return node->children.front();
   return node;
 }
 

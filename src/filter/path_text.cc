@@ -54,10 +54,25 @@ bool has_positional_operator(std::string_view field) {
 
 }  // namespace
 
+std::size_t plain_path_size(std::string_view text) {
+  constexpr std::size_t kMaximumSize = 128;
+  text = text.substr(0, kMaximumSize);
+  const auto starts_name = [&](std::size_t at) {
+    return at < text.size() && is_letter(text[at]) && static_cast<unsigned char>(text[at]) < 0x80;
+  };
+  std::size_t size = 0;
+  while (starts_name(size) ||
+         (size > 0 && size < text.size() &&
+          (is_digit(text[size]) || (text[size] == '.' && starts_name(size + 1)))))
+    ++size;
+  return size;
+}
+
 Result<SingularPath> parse_dotted_path(std::string_view text) {
   if (text == "$" || text.starts_with("$.") || text.starts_with("$[")) {
     return SingularPath::parse_with_digits(text);
   }
+  if (!text.empty() && plain_path_size(text) == text.size()) return SingularPath::parse(text);
   std::string path;
   for (std::size_t at = 0; at <= text.size();) {
     const std::size_t end = std::min(text.find('.', at), text.size());

@@ -11,6 +11,10 @@
 
 namespace ashlar {
 
+// How many bytes at the front of the text, up to 128, are ASCII names with dots between them. Every
+// syntax reads such a path alike.
+std::size_t plain_path_size(std::string_view text);
+
 // Names and numbers between dots: address.city, items.0.price. A component of digits alone selects
 // an element of an array, or a member of an object. What begins with "$." or "$[", or is "$", is a
 // JSONPath; so can every name be written: $['a.b'].

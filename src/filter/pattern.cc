@@ -5,6 +5,7 @@
 #include <cctype>
 #include <utility>
 
+#include "base/immediate.h"
 #include "base/try.h"
 #include "document/pattern_width.h"
 #include "document/utf8.h"
@@ -66,6 +67,8 @@ Status PatternBudget::admit(std::string_view source, std::size_t width) {
     status_ = Status::too_large("filter: a regular expression has " + std::to_string(width) +
                                 " positions with its repetitions written out; the limit is " +
                                 std::to_string(kMaximumPatternWidth));
+  } else if (status_.ok()) {
+    status_ = immediate::check_wait();  // a short expression may take milliseconds to compile
   }
   return charge(source.size());
 }

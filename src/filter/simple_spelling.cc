@@ -1,6 +1,7 @@
 #include "filter/simple_spelling.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <string>
 #include <utility>
@@ -8,6 +9,8 @@
 
 #include "document/json_number.h"
 #include "document/utf8.h"
+#include "filter/filter.h"
+#include "filter/path_text.h"
 #include "filter/text_spelling.h"
 
 namespace ashlar {
@@ -16,96 +19,119 @@ namespace {
 // More would be too deep, or is rare.
 constexpr std::size_t kMaximumComparisons = 16;
 
-bool is_ascii_letter(char byte) {
-  return (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') || byte == '_';
-}
-bool is_ascii_digit(char byte) {
-  return byte >= '0' && byte <= '9';
+bool is_blank(char byte) {
+  return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
 }
 bool is_name_byte(char byte) {
-  return is_ascii_letter(byte) || is_ascii_digit(byte) || static_cast<unsigned char>(byte) >= 0x80;
+  return (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') || byte == '_' ||
+         (byte >= '0' && byte <= '9') || static_cast<unsigned char>(byte) >= 0x80;
 }
 
+struct SimpleOperator {
+  std::string_view sign;
+  std::string_view name;  // in JSON, with its quotes
+  FilterOperator op;
+  bool is_negated = false;
+};
+// A sign comes before those that it starts with.
+constexpr SimpleOperator kSimpleOperators[] = {
+    {"==", R"("$eq")", FilterOperator::kEqual},
+    {"=", R"("$eq")", FilterOperator::kEqual},
+    {"!=", R"("$ne")", FilterOperator::kEqual, true},
+    {"<>", R"("$ne")", FilterOperator::kEqual, true},
+    {"<=", R"("$lte")", FilterOperator::kLessEqual},
+    {">=", R"("$gte")", FilterOperator::kGreaterEqual},
+    {"<", R"("$lt")", FilterOperator::kLess},
+    {">", R"("$gt")", FilterOperator::kGreater},
+};
+
+// A function that returns false has met something that is not simple.
 class SimpleReader {
  public:
   explicit SimpleReader(std::string_view text) : rest_(text) {}
 
   FilterNodePtr read() {
-    std::vector<FilterNodePtr> comparisons;
+    if (!(take("{") ? read_members() : read_conjunction())) return nullptr;
     pass_blanks();
-    do {
-      FilterNodePtr comparison = read_comparison();
-      if (comparison == nullptr || comparisons.size() == kMaximumComparisons) return nullptr;
-      comparisons.push_back(std::move(comparison));
-    } while (take_and());
     if (!rest_.empty()) return nullptr;
-    return make_and(std::move(comparisons));
+    if (others_.empty()) return std::move(first_);
+    others_.insert(others_.begin(), std::move(first_));
+    return make_and(std::move(others_));
   }
 
  private:
   void pass_blanks() {
-    rest_.remove_prefix(std::min(rest_.find_first_not_of(" \t\r\n"), rest_.size()));
+    while (!rest_.empty() && is_blank(rest_.front())) rest_.remove_prefix(1);
   }
-  bool take(std::string_view sign) {
+  bool take_adjacent(std::string_view sign) {
     if (!rest_.starts_with(sign)) return false;
     rest_.remove_prefix(sign.size());
     return true;
   }
-  bool take_and() {
+  [[gnu::always_inline]] bool take(std::string_view sign) {
     pass_blanks();
-    if (rest_.size() < 4 || is_name_byte(rest_[3]) || !take("and")) return false;
+    return take_adjacent(sign);
+  }
+  std::string_view take_path() {
+    const std::string_view path = rest_.substr(0, plain_path_size(rest_));
+    rest_.remove_prefix(path.size());
+    return path;
+  }
+  const SimpleOperator* take_operator(std::string_view SimpleOperator::* spelling) {
     pass_blanks();
+    for (const SimpleOperator& each : kSimpleOperators) {
+      if (take_adjacent(each.*spelling)) return &each;
+    }
+    return nullptr;
+  }
+
+  bool read_conjunction() {
+    do {
+      pass_blanks();
+      const std::string_view path = take_path();
+      if (path.empty() || is_reserved_word(path.substr(0, path.find('.')))) return false;
+      const SimpleOperator* const op = take_operator(&SimpleOperator::sign);
+      if (op == nullptr || !read_comparison(path, *op)) return false;
+      pass_blanks();
+    } while (rest_.size() > 3 && !is_name_byte(rest_[3]) && take("and"));
     return true;
   }
 
-  FilterNodePtr read_comparison() {
-    const auto path = read_path();
-    if (!path) return nullptr;
-    pass_blanks();
-    bool is_negated = false;
-    const auto op = read_sign(&is_negated);
-    if (!op) return nullptr;
-    pass_blanks();
-    auto operand = read_value();
-    if (!operand) return nullptr;
-    FilterNodePtr filter = make_comparison(*op, *path, std::move(*operand));
-    return is_negated ? make_not(std::move(filter)) : filter;
-  }
-
-  // Names of plain letters with dots between.
-  std::optional<SingularPath> read_path() {
-    std::string path = "$";
-    do {
-      const std::size_t size = name_size();
-      if (size == 0 || (path.size() == 1 && is_reserved_word(rest_.substr(0, size)))) {
-        return std::nullopt;
-      }
-      path.append(".").append(rest_.substr(0, size));
-      rest_.remove_prefix(size);
-    } while (take("."));
-    auto parsed = SingularPath::parse(path);
-    if (!parsed.ok()) return std::nullopt;
-    return std::move(parsed).value();
-  }
-  std::size_t name_size() const {
-    if (rest_.empty() || !is_ascii_letter(rest_.front())) return 0;
-    const auto end = std::find_if_not(rest_.begin(), rest_.end(), [](char byte) {
-      return is_ascii_letter(byte) || is_ascii_digit(byte);
-    });
-    return static_cast<std::size_t>(end - rest_.begin());
-  }
-
-  std::optional<FilterOperator> read_sign(bool* is_negated) {
-    if (take("!=") || take("<>")) {
-      *is_negated = true;
-      return FilterOperator::kEqual;
+  // Behind the first brace. A name that comes twice is an error.
+  bool read_members() {
+    std::vector<std::string_view> earlier;
+    while (take("\"")) {
+      const std::string_view path = take_path();
+      if (path.empty() || std::ranges::contains(earlier, path) || !take_adjacent("\"") ||
+          !take(":"))
+        return false;
+      if (!(take("{") ? read_operators(path) : read_comparison(path, kSimpleOperators[0])))
+        return false;
+      if (!take(",")) return take("}");
+      earlier.push_back(path);
     }
-    if (take("==") || take("=")) return FilterOperator::kEqual;
-    if (take("<=")) return FilterOperator::kLessEqual;
-    if (take(">=")) return FilterOperator::kGreaterEqual;
-    if (take("<")) return FilterOperator::kLess;
-    if (take(">")) return FilterOperator::kGreater;
-    return std::nullopt;
+    return false;
+  }
+
+  bool read_operators(std::string_view path) {
+    std::array<bool, std::size(kSimpleOperators)> was_read{};
+    do {
+      const SimpleOperator* const op = take_operator(&SimpleOperator::name);
+      if (op == nullptr || std::exchange(was_read[op - kSimpleOperators], true) || !take(":") ||
+          !read_comparison(path, *op))
+        return false;
+    } while (take(","));
+    return take("}");
+  }
+
+  bool read_comparison(std::string_view path, const SimpleOperator& op) {
+    std::optional<JsonValue> operand = read_value();
+    if (!operand || others_.size() + 1 == kMaximumComparisons) return false;
+    FilterNodePtr filter =
+        make_comparison(op.op, SingularPath::parse(path).value(), *std::move(operand));
+    (first_ == nullptr ? first_ : others_.emplace_back()) =
+        op.is_negated ? make_not(std::move(filter)) : std::move(filter);
+    return true;
   }
 
   std::optional<JsonValue> read_value() {
@@ -135,12 +161,14 @@ class SimpleReader {
   }
 
   std::string_view rest_;
+  FilterNodePtr first_;  // of the comparisons
+  std::vector<FilterNodePtr> others_;
 };
 
 }  // namespace
 
 FilterNodePtr parse_simple_filter(std::string_view text) {
-  return SimpleReader(text).read();
+  return text.size() <= kMaximumFilterBytes ? SimpleReader(text).read() : nullptr;
 }
 
 }  // namespace ashlar

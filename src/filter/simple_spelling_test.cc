@@ -6,6 +6,8 @@
 #include <random>
 #include <string>
 
+#include "filter/filter.h"
+#include "filter/json_spelling.h"
 #include "filter/text_spelling.h"
 
 namespace ashlar {
@@ -66,6 +68,54 @@ TEST(SimpleSpelling, AgreesWithTheGrammar) {
     ASSERT_TRUE(same_filter(*simple, **whole)) << text;
   }
   EXPECT_GT(read, 5'000);
+}
+
+TEST(SimpleSpelling, AgreesWithTheJsonParser) {
+  const char* const given = std::getenv("ASHLAR_SEED");
+  const uint64_t seed = given != nullptr ? std::strtoull(given, nullptr, 10) : 4'711;
+  SCOPED_TRACE("ASHLAR_SEED=" + std::to_string(seed));
+  std::mt19937_64 random(seed);
+  const auto any = [&](std::initializer_list<const char*> texts) -> std::string {
+    const char* const blank = random() % 8 == 0 ? " " : "";
+    if (random() % 40 == 0) return blank;
+    return std::string(blank) + texts.begin()[random() % texts.size()];
+  };
+  const auto value = [&] {
+    return any({"1", "-0", "1.50", "1e400", "01", "+1", "1.", "18446744073709551616", "null",
+                "true", "Null", "[1]", R"("x")", R"("\n")", "\"\x7f/\xe2\x80\xa8\"", "\"\xff\"",
+                R"("2027-01-01T00:00:00Z")"});
+  };
+  const auto object = [&](std::initializer_list<const char*> names, const auto& member) {
+    std::string text = any({"{"});
+    for (uint64_t left = 1 + random() % 2; left > 0; --left) {
+      text += any(names);
+      text += any({":"});
+      text += member();
+      if (left > 1 || random() % 20 == 0) text += any({","});
+    }
+    return text + any({"}"});
+  };
+  const auto condition = [&] {
+    if (random() % 2 == 0) return value();
+    return object({R"("$eq")", R"("$ne")", R"("$lt")", R"("$lte")", R"("$gt")", R"("$gte")",
+                   R"("$in")", R"("a")"},
+                  value);
+  };
+  int read = 0;
+  for (int round = 0; round < 50'000; ++round) {
+    const std::string text = object({R"("a")", R"("a.b_1")", R"("and")", R"("a.0")", R"("a.")",
+                                     R"("a ")", R"(" a")", R"("$key")"},
+                                    condition);
+    const FilterNodePtr simple = parse_simple_filter(text);
+    if (simple == nullptr) continue;
+    ++read;
+    const auto whole = parse_json_filter(text);
+    ASSERT_TRUE(whole.ok()) << text << "\n" << whole.status().to_string();
+    ASSERT_TRUE(same_filter(*simple, **whole)) << text;
+    ASSERT_EQ(Filter(simple).to_json(), Filter(*whole).to_json());
+    ASSERT_EQ(Filter(simple).to_text(), Filter(*whole).to_text());
+  }
+  EXPECT_GT(read, 2'000);
 }
 
 }  // namespace
