@@ -41,6 +41,16 @@ uint64_t trait_bit(std::string_view trait_key) {
   return trait_bit(trait_of(trait_key), static_cast<unsigned char>(trait_key.back()));
 }
 
+uint64_t order_number_of(const IndexOptions& options) {
+  std::string text;
+  for (const IndexField& field : options.fields) {
+    append_prefixed(&text, field.path);
+    text.push_back(field.descending ? 'd' : 'a');
+  }
+  append_prefixed(&text, options.collation);
+  return hash_key(text);
+}
+
 }  // namespace
 
 // What one field contributes to a document's entries.
@@ -58,6 +68,7 @@ Index::Index(IndexDefinition definition) : definition_(std::move(definition)) {}
 Result<std::shared_ptr<Index>> Index::compiled(IndexDefinition definition) {
   std::shared_ptr<Index> index(new Index(std::move(definition)));
   if (Status status = index->compile(); !status.ok()) return with_name(index->name(), status);
+  index->order_number_ = order_number_of(index->options());
   return index;
 }
 
@@ -155,16 +166,6 @@ Status Index::compile() {
   entries_begin_ = ashlar::entries_begin(id());
   entries_end_ = end_of_prefix(entries_begin_);
   return {};
-}
-
-uint64_t Index::order_number() const {
-  std::string text;
-  for (const IndexField& field : options().fields) {
-    append_prefixed(&text, field.path);
-    text.push_back(field.descending ? 'd' : 'a');
-  }
-  append_prefixed(&text, options().collation);
-  return hash_key(text);
 }
 
 bool Index::covers_some_of(std::string_view from, std::string_view to) const {

@@ -74,7 +74,7 @@ class Index {
   const Collation* collation() const { return collation_.get(); }
   TimeOrder times() const { return definition_.times; }
   // Of its fields and their directions: the same for another index whose entries have this order.
-  uint64_t order_number() const;
+  uint64_t order_number() const { return order_number_; }
   // Which documents it holds, the prefix and sparseness aside.
   const Filter& filter() const { return filter_; }
 
@@ -183,6 +183,7 @@ class Index {
   std::string entries_end_;
   mutable std::atomic<uint64_t> stored_traits_{0};
   mutable std::atomic<SkippedDocuments> skipped_{SkippedDocuments::kUnknown};
+  uint64_t order_number_ = 0;
 };
 
 }  // namespace ashlar

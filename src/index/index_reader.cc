@@ -6,6 +6,7 @@
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "index/entry_changes.h"
+#include "read/leaping_cursor.h"
 
 namespace ashlar {
 namespace {
@@ -34,6 +35,12 @@ uint64_t IndexCursor::pass(uint64_t most, std::string_view stored_prefix) {
     entries_->next();
     if (!entries_->valid() || !entries_->entry().key.starts_with(stored_prefix)) break;
   }
+  load();
+  return passed;
+}
+
+uint64_t IndexCursor::leap(uint64_t most) {
+  const uint64_t passed = ashlar::leap(*entries_, most);
   load();
   return passed;
 }

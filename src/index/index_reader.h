@@ -39,6 +39,8 @@ class IndexCursor {
   // Like up to `most` calls of next(), but faster. It stops at the first entry whose stored key
   // lacks the prefix, and returns the number of entries before that one that it has moved to.
   uint64_t pass(uint64_t most, std::string_view stored_prefix = {});
+  // As LeapingCursor::leap().
+  uint64_t leap(uint64_t most);
   // Its views are valid until next().
   const IndexEntry& entry() const { return entry_; }
   const Status& status() const { return status_.ok() ? entries_->status() : status_; }

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/chunked_string.h"
+#include "base/immediate.h"
 #include "base/key_prefix.h"
 #include "base/range_tombstones.h"
 #include "base/try.h"
@@ -34,6 +35,8 @@ Status remove_entries_within(const std::shared_ptr<const Index>& listed,
   for (; cursor->valid(); cursor->next()) {
     const Entry entry = cursor->entry();
     if (!index.covers(entry.key)) continue;
+    ASHLAR_TRY(immediate::check_parse(entry.value.size()));
+    ASHLAR_TRY(immediate::check_step(documents));
     const std::string key(entry.key);
     const StoredValue before{entry.value, 0};
     EntryChanges changes;
@@ -127,6 +130,7 @@ Status IndexSet::replace(TransactionState* transaction, std::string_view key,
     ASHLAR_TRY(transaction->get(key, &text, &before.expires_at_ms));
   }
   before.text = text;
+  ASHLAR_TRY(immediate::check_parse(text.size() + (after != nullptr ? after->text.size() : 0)));
   EntryChanges changes;
   ASHLAR_TRY(upkeep_.collect(key, found.ok() ? &before : nullptr, after, &changes));
   return apply_changes(changes, transaction);

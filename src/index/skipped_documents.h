@@ -11,5 +11,10 @@ namespace ashlar {
 // first call scans the covered values, and leaves the outcome in Index::skipped(). If they cannot
 // all be read, that is SkippedDocuments::kUnreadable and the index stays in use.
 bool has_skipped_documents(const Index& index, const Engine& engine);
+// Whether has_skipped_documents() answers without reading.
+inline bool knows_skipped_documents(const Index& index) {
+  return index.definition().accepts_lone_surrogates ||
+         index.skipped() != SkippedDocuments::kUnknown;
+}
 
 }  // namespace ashlar

@@ -38,6 +38,16 @@ Result<bool> parse_document(std::string_view value, const WantedParts& wanted,
   return is_document;
 }
 
+bool parse_front_of_document(std::string_view value, const WantedParts& wanted,
+                             JsonValue* document) {
+  if (value.size() >= 2 * kMaximumJsonValues || !read_leading_parts(value, wanted, document))
+    return false;
+  if (value.size() <= std::size_t{2} * kMaximumJsonDepth) return true;
+  unsigned brackets = 0;
+  for (const char byte : value) brackets += (byte == '[') + (byte == '{');
+  return brackets < kMaximumJsonDepth;
+}
+
 bool parse_indexed_document(std::string_view value, const WantedParts& wanted,
                             JsonValue* document) {
   return parse_up_to(SIZE_MAX, value, wanted, document).value();

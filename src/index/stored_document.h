@@ -22,4 +22,9 @@ bool parse_indexed_document(std::string_view value, const WantedParts& wanted, J
 // `status` with the key of the document that it is about.
 Status about_document(std::string_view key, const Status& status);
 
+// Reads the wanted parts, and no more of the value than that takes. If it returns true,
+// parse_document() would give the same parts, or find that the value is no document, but not fail.
+bool parse_front_of_document(std::string_view value, const WantedParts& wanted,
+                             JsonValue* document);
+
 }  // namespace ashlar

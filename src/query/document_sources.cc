@@ -1,6 +1,8 @@
 // From keys to documents, and which of them match.
 #include <algorithm>
+#include <array>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -8,8 +10,12 @@
 #include <utility>
 #include <vector>
 
+#include "base/immediate.h"
+#include "base/kept_by_thread.h"
 #include "base/key_space.h"
+#include "base/recycled.h"
 #include "base/try.h"
+#include "document/json_order.h"
 #include "env/read_ahead.h"
 #include "index/stored_document.h"
 #include "query/field_counts.h"
@@ -21,7 +27,7 @@ namespace ashlar {
 namespace {
 
 // The path has names only, and no other one leads through its end.
-void put_at_path(const SingularPath& path, JsonValue value, JsonValue* document) {
+JsonValue* place_at_path(const SingularPath& path, JsonValue* document) {
   JsonValue* at = document;
   for (const PathStep& step : path.steps()) {
     if (!at->is_object()) *at = JsonValue::object();
@@ -32,15 +38,18 @@ void put_at_path(const SingularPath& path, JsonValue value, JsonValue* document)
     }
     at = member;
   }
-  *at = std::move(value);
+  return at;
 }
 
-Result<JsonValue> document_of_entry(const Index& index, std::string_view entry_values) {
-  ASHLAR_TRY_ASSIGN(auto values, index.decode_values(entry_values));
-  JsonValue document = JsonValue::object();
-  for (std::size_t field = 0; field < values.size(); ++field)
-    put_at_path(index.path(field), std::move(values[field]), &document);
-  return document;
+// *document must be null, or have been made here for the same index.
+Status make_document_of_entry(const Index& index, std::string_view values, JsonValue* document) {
+  for (std::size_t field = 0; field < index.field_count(); ++field) {
+    Result<JsonValue> value = take_order_key(&values, index.descending(field));
+    ASHLAR_TRY(value.status());
+    *place_at_path(index.path(field), document) = *std::move(value);
+  }
+  return values.empty() ? Status()
+                        : Status::corruption("an index's entry has more values than fields");
 }
 
 // Drops the index entries whose values show that their document cannot match.
@@ -68,14 +77,15 @@ class EntryTestSource : public RowSource {
       if (!is_within(bounds, values.substr(front.size()))) return false;
     }
     if (!matcher_) return true;
-    ASHLAR_TRY_ASSIGN(const JsonValue document, document_of_entry(*access_.index, values));
+    ASHLAR_TRY(make_document_of_entry(*access_.index, values, &document_));
     // The filter step reports a limit, if the whole document exceeds it too.
-    return matcher_->matches(row.key, document, values.size()).value_or(true);
+    return matcher_->matches(row.key, document_, values.size()).value_or(true);
   }
 
   const IndexAccess& access_;
   const std::unique_ptr<RowSource> entries_;
   std::optional<LimitedMatcher> matcher_;
+  JsonValue document_;
 };
 
 std::unique_ptr<RowSource> make_keys_to_fetch(PlanNode& fetch, const RunContext& context) {
@@ -84,7 +94,7 @@ std::unique_ptr<RowSource> make_keys_to_fetch(PlanNode& fetch, const RunContext&
   return std::make_unique<EntryTestSource>(*fetch.access, std::move(keys));
 }
 
-class FetchSource : public RowSource {
+class FetchSource final : public RowSource, public Recycled<FetchSource> {
  public:
   FetchSource(PlanNode& node, const RunContext& context)
       : access_(node.access.get()),
@@ -96,16 +106,33 @@ class FetchSource : public RowSource {
         child_(make_keys_to_fetch(node, context)) {
     if (access_ != nullptr && access_->may_repeat())
       access_->index->add_wanted_parts(&indexed_parts_);
+    // All of a small page will be asked for.
+    if (wanted_ <= kMostAhead && context.order != RowOrder::kSorted && are_matches(node))
+      most_ = wanted_;
+    if (auto* const spare = KeptByThread<std::vector<Ahead>>::get()) ahead_.swap(*spare);
+  }
+  // The thread's next query takes over the memory of the rows.
+  ~FetchSource() override {
+    std::size_t bytes = 0;
+    for (const auto& [row, found] : std::span(ahead_).first(used_))
+      bytes = std::max(bytes, row.key.capacity() + row.order.capacity() + row.text.capacity());
+    auto* const spare = KeptByThread<std::vector<Ahead>>::get();
+    if (spare == nullptr || bytes > kMaximumSpareRowBytes || ahead_.size() > kMostAhead) return;
+    for (auto& [row, found] : std::span(ahead_).first(used_)) {
+      if (!row.document.is_null()) row.document = JsonValue();
+    }
+    ahead_.swap(*spare);
   }
 
   Result<bool> next(Row* row) override {
     for (;;) {
-      if (next_ == ahead_.size()) ASHLAR_TRY(read_ahead());
-      if (next_ == ahead_.size()) return false;
+      if (next_ == count_) ASHLAR_TRY(read_ahead());
+      if (next_ == count_) return false;
       Ahead& document = ahead_[next_++];
       if (document.found == Found::kLater) ASHLAR_TRY(read_alone(&document));
       if (document.found == Found::kNothing) continue;
-      std::swap(*row, document.row);
+      ASHLAR_TRY(immediate::check_parse(document.row.text.size()));
+      row->swap(document.row);
       ++actual_.documents;
       ++fetched_;
       if (access_ == nullptr || !access_->may_repeat()) return true;
@@ -128,6 +155,7 @@ class FetchSource : public RowSource {
     Found found = Found::kLater;
   };
   static constexpr std::size_t kMostAhead = 32;
+  static constexpr std::size_t kMaximumSpareRowBytes = 8 << 10;
   // What is larger together is read when it is its turn, and the next ones are read one by one.
   static constexpr std::size_t kMostBytesAhead = std::size_t{1} << 20;
 
@@ -140,19 +168,21 @@ class FetchSource : public RowSource {
     const bool is_cold = ReadBuffer::is_cold();
     if (is_cold) most_ = ReadPool::kMaximumReadsInFlight;
     const uint64_t left = wanted_ > actual_.documents ? wanted_ - actual_.documents : UINT64_MAX;
-    ahead_.resize(std::min<uint64_t>(most_, left));
-    for (Ahead& document : ahead_) document.found = Found::kLater;
-    next_ = prefetched_ = 0;
-    std::size_t count = 0;
-    while (!has_ended_ && count < ahead_.size()) {
-      ASHLAR_TRY_ASSIGN(const bool found, child_->next(&ahead_[count].row));
+    const std::size_t most = std::min<uint64_t>(most_, left);
+    if (ahead_.size() < most) ahead_.resize(most);
+    used_ = std::max(used_, most);
+    next_ = prefetched_ = count_ = 0;
+    while (!has_ended_ && count_ < most) {
+      ASHLAR_TRY_ASSIGN(const bool found, child_->next(&ahead_[count_].row));
       has_ended_ = !found;
-      count += found ? 1 : 0;
+      if (found) ahead_[count_++].found = Found::kLater;
     }
-    ahead_.resize(count);
-    if (count == 0 || is_cold) return {};
-    std::vector<std::string_view> keys;
-    for (const Ahead& document : ahead_) keys.push_back(document.row.key);
+    if (count_ <= 1 || is_cold) return {};
+    std::array<std::string_view, kMostAhead> keys;
+    for (std::size_t i = 0; i < count_; ++i) {
+      keys[i] = ahead_[i].row.key;
+      if (begins_with_escape(keys[i])) return {};  // read_alone() knows how it is stored
+    }
     std::size_t bytes = 0;
     const auto keep = [&](std::size_t i, const std::string_view* value, uint64_t) {
       bytes += value == nullptr ? 0 : value->size();
@@ -161,7 +191,7 @@ class FetchSource : public RowSource {
       if (value != nullptr) ahead_[i].row.text.assign(*value);
     };
     // Which document an error is about shows when each of them is read by itself.
-    const Status read = moment_.get_many(StoredKeys(keys).views(), keep);
+    const Status read = moment_.get_many({keys.data(), count_}, std::cref(keep));
     if (!read.ok()) {
       for (Ahead& document : ahead_) document.found = Found::kLater;
     }
@@ -173,10 +203,11 @@ class FetchSource : public RowSource {
     const uint64_t misses = ReadBuffer::thread_misses();
     const Status read = moment_.get(StoredKey(document->row.key), &document->row.text);
     if (ReadBuffer::thread_misses() != misses && next_ >= prefetched_) {
-      prefetched_ = prefetch_items(next_, ahead_.size(), [this](std::size_t i) {
+      prefetched_ = prefetch_items(next_, count_, [this](std::size_t i) {
         probe_key(moment_.engine(), moment_.sequence(), StoredKey(ahead_[i].row.key), true);
       });
     }
+    if (document->row.text.size() > kMostBytesAhead) most_ = 0;
     document->found = read.ok() ? Found::kDocument : Found::kNothing;
     // Since its entry was read, the query's own transaction may have made the key a collection.
     return read.is(StatusCode::kNotFound) || read.is(StatusCode::kWrongType) ? Status() : read;
@@ -219,6 +250,8 @@ class FetchSource : public RowSource {
   uint64_t wanted_ = spec_.wanted_rows();
   WantedParts indexed_parts_;  // for is_first_entry()
   std::vector<Ahead> ahead_;
+  std::size_t used_ = 0;                                        // of those, by this query
+  std::size_t count_ = 0;                                       // of those, that were read last
   std::size_t next_ = 0;                                        // of those
   std::size_t prefetched_ = 0;                                  // of those
   std::size_t most_ = 1;                                        // that were read at once
@@ -241,7 +274,7 @@ class CoveredSource : public RowSource {
   Result<bool> next(Row* row) override {
     ASHLAR_TRY_ASSIGN(const bool found, child_->next(row));
     if (!found || !is_read_) return found;
-    ASHLAR_TRY_ASSIGN(row->document, document_of_entry(index_, row->order));
+    ASHLAR_TRY(make_document_of_entry(index_, row->order, &row->document));
     row->parsed = Row::Parsed::kWantedParts;
     return true;
   }
@@ -252,10 +285,10 @@ class CoveredSource : public RowSource {
   const std::unique_ptr<RowSource> child_;
 };
 
-class FilterSource : public RowSource {
+class FilterSource final : public RowSource, public Recycled<FilterSource> {
  public:
   FilterSource(PlanNode& node, const RunContext& context)
-      : matcher_(context.spec.filter),
+      : filter_(context.spec.filter),
         wanted_(context.wanted),
         moment_(context.moment),
         field_counts_(context.field_counts),
@@ -288,18 +321,33 @@ class FilterSource : public RowSource {
       const bool is_match = are_matches_ && !(is_fetched_ && moment_.own_changes() != changes_);
       // What has an entry in an index is a document.
       if (is_match && !is_read_) return true;
+      if (!is_match && !matcher_) matcher_.emplace(filter_);
+      if (!is_match && misses_ >= kMissesBeforeShortCut && is_ruled_out(row)) continue;
       ASHLAR_TRY_ASSIGN(const bool is_document, row->parse_parts(wanted_));
       if (!is_document) continue;
       if (is_match) return true;
       // A row made from an index entry has no text.
       const Result<bool> matched =
-          matcher_.matches(row->key, row->document, std::max(row->text.size(), row->order.size()));
+          matcher_->matches(row->key, row->document, std::max(row->text.size(), row->order.size()));
       if (!matched.ok()) return about_document(row->key, matched.status());
+      misses_ = *matched ? 0 : misses_ + 1;
       if (*matched) return true;
     }
   }
 
-  LimitedMatcher matcher_;
+  // Whether the front of the text shows that the row is no match. A match has to be parsed again,
+  // since the rest may be no JSON, so this pays only while matches are rare.
+  bool is_ruled_out(Row* row) {
+    return row->parsed == Row::Parsed::kNothing && matcher_->counts_nothing() &&
+           parse_front_of_document(row->text, wanted_, &row->document) &&
+           !matcher_->matches(row->key, row->document, row->text.size()).value_or(true);
+  }
+
+  static constexpr uint64_t kMissesBeforeShortCut = 3;
+
+  const Filter& filter_;
+  std::optional<LimitedMatcher> matcher_;  // once it is needed
+  uint64_t misses_ = 0;                    // documents since the last match
   const WantedParts& wanted_;
   const ReadMoment& moment_;
   FieldCounts* const field_counts_;
@@ -312,7 +360,7 @@ class FilterSource : public RowSource {
   const std::unique_ptr<RowSource> child_;
 };
 
-class LimitSource : public RowSource {
+class LimitSource final : public RowSource, public Recycled<LimitSource> {
  public:
   LimitSource(PlanNode& node, const RunContext& context)
       : context_(context),

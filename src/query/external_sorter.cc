@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/immediate.h"
 #include "base/try.h"
 
 namespace ashlar {
@@ -61,6 +62,7 @@ void ExternalSorter::sort_memory() {
 }
 
 Status ExternalSorter::spill() {
+  ASHLAR_TRY(immediate::check_wait());
   sort_memory();
   ASHLAR_TRY_ASSIGN(SortRunWriter writer, new_run());
   for (const SortRecord& record : memory_) ASHLAR_TRY(writer.add(record));

@@ -124,22 +124,21 @@ bool is_narrower(const ValueSet& a, const ValueSet& b) {
   return false;
 }
 
-bool is_path(const SingularPath& path, const std::vector<PathStep>& steps) {
+bool is_path(const SingularPath& path, std::span<const PathStep> steps) {
   return std::equal(path.steps().begin(), path.steps().end(), steps.begin(), steps.end(),
                     [](const PathStep& a, const PathStep& b) {
                       return a.is_index == b.is_index && a.index == b.index && a.name == b.name;
                     });
 }
 
-// Bounds for the values at `field`, seen from where the filter's paths start.
+// Bounds for the values at `field`, which must outlive it, seen from where the filter's paths
+// start.
 class Bounds {
  public:
   // `of_element`: the paths start at an element of an array, and not at a document.
-  Bounds(std::vector<PathStep> field, bool single_valued, bool of_element, StoredTimes stored)
-      : field_(std::move(field)),
-        single_valued_(single_valued),
-        of_element_(of_element),
-        stored_(stored) {}
+  Bounds(const std::vector<PathStep>& field, bool single_valued, bool of_element,
+         StoredTimes stored)
+      : field_(field), single_valued_(single_valued), of_element_(of_element), stored_(stored) {}
 
   ValueSet of(const FilterNode& node) const {
     switch (node.op) {
@@ -170,17 +169,19 @@ class Bounds {
   }
 
  private:
-  ValueSet both(const ValueSet& a, const ValueSet& b) const {
+  ValueSet both(ValueSet a, ValueSet b) const {
+    if (a.is_all() || b.is_all()) return std::move(b.is_all() ? a : b);
     if (single_valued_) return intersect(a, b);
-    return is_narrower(b, a) ? b : a;
+    return std::move(is_narrower(b, a) ? b : a);
   }
 
   // Leaving conditions out makes the set larger, never wrong.
   template <typename Of>
   ValueSet of_all(const std::vector<FilterNodePtr>& children, Of of_child) const {
-    ValueSet values = ValueSet::all();
+    ValueSet values = of_child(*children.front());
     const std::size_t count = std::min(children.size(), kConsideredConditions);
-    for (std::size_t at = 0; at < count; ++at) values = both(values, of_child(*children[at]));
+    for (std::size_t at = 1; at < count; ++at)
+      values = both(std::move(values), of_child(*children[at]));
     return values;
   }
 
@@ -191,7 +192,7 @@ class Bounds {
     ValueSet values = ValueSet::all();
     const std::size_t count = std::min(list.size(), kConsideredConditions);
     for (std::size_t at = 0; at < count; ++at)
-      values = both(values, values_of_item(node, list[at], stored_));
+      values = both(std::move(values), values_of_item(node, list[at], stored_));
     return values;
   }
 
@@ -235,12 +236,12 @@ class Bounds {
     const bool is_element = rest.empty();
     // Comparisons do not look at the elements of an array that is selected by position.
     if (is_element && !front.empty() && front.back().is_position()) return ValueSet::all();
-    ValueSet values = Bounds(std::move(rest), is_element, true, stored_).of(*node.children.front());
+    ValueSet values = Bounds(rest, is_element, true, stored_).of(*node.children.front());
     if (!is_element && values.contains(JsonValue())) return ValueSet::all();
     return values;
   }
 
-  const std::vector<PathStep> field_;
+  const std::vector<PathStep>& field_;
   const bool single_valued_;
   const bool of_element_;
   const StoredTimes stored_;
@@ -282,8 +283,7 @@ bool are_listed(const ValueSet& values, const FilterNode& node) {
 FilterNodePtr without_searches(const FilterNode& filter, std::span<const PathStep> field) {
   const std::vector<PathStep>& steps = filter.path.steps();
   const std::size_t length = std::min(steps.size(), field.size());
-  if (!is_path(filter.path, {field.begin(), field.begin() + static_cast<std::ptrdiff_t>(length)}))
-    return nullptr;
+  if (!is_path(filter.path, field.first(length))) return nullptr;
   field = field.subspan(length);
   if (filter.op == FilterOperator::kContains && field.empty())
     return make_comparison(FilterOperator::kAll, filter.path, filter.operand);

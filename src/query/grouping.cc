@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "base/coding.h"
+#include "base/immediate.h"
 #include "base/try.h"
 #include "document/json_order.h"
 #include "document/json_text.h"
@@ -18,14 +20,15 @@ namespace {
 constexpr std::size_t kMaximumFields = 100;
 
 // The value at a path; of several, all of them as an array; null for none.
-JsonValue value_at(const JsonValue& document, const SingularPath& path) {
-  JsonValue::Array found;
+void find_value_at(const JsonValue& document, const SingularPath& path, JsonValue* found) {
+  std::size_t count = 0;
   visit_path_values(document, path, [&](const JsonValue* value) {
-    if (value != nullptr) found.push_back(*value);
+    if (value == nullptr) return false;
+    if (++count == 2) *found = JsonValue::array(JsonValue::Array(1, *found));
+    (count == 1 ? *found : found->as_array().emplace_back()) = *value;
     return false;
   });
-  if (found.empty()) return {};
-  return found.size() == 1 ? std::move(found.front()) : JsonValue::array(std::move(found));
+  if (count == 0) *found = JsonValue();
 }
 
 }  // namespace
@@ -81,11 +84,10 @@ Status Grouper::collect(QueryRun& run) {
 }
 
 Status Grouper::add(const Row& row) {
-  JsonValue::Array values(spec_.by.size());
-  for (std::size_t field = 0; field < values.size(); ++field) {
-    if (field != spec_.each) values[field] = value_at(row.document, spec_.by[field].path);
+  for (std::size_t field = 0; field < values_.size(); ++field) {
+    if (field != spec_.each) find_value_at(row.document, spec_.by[field].path, &values_[field]);
   }
-  if (!spec_.each) return add_to(std::move(values), row);
+  if (!spec_.each) return add_to_group(row);
   const JsonValue null;
   std::vector<const JsonValue*> elements;
   visit_path_values(row.document, spec_.by[*spec_.each].path, [&](const JsonValue* value) {
@@ -102,8 +104,9 @@ Status Grouper::add(const Row& row) {
   std::ranges::stable_sort(elements, is_before);
   for (std::size_t at = 0; at < elements.size(); ++at) {
     if (at > 0 && !is_before(elements[at - 1], elements[at])) continue;
-    values[*spec_.each] = *elements[at];
-    ASHLAR_TRY(add_to(values, row));
+    ASHLAR_TRY(immediate::check_step(at));
+    values_[*spec_.each] = *elements[at];
+    ASHLAR_TRY(add_to_group(row));
   }
   return {};
 }
@@ -126,19 +129,23 @@ Status Grouper::respell_extremes(Group* group) {
   return {};
 }
 
-Status Grouper::add_to(JsonValue::Array values, const Row& row) {
+Status Grouper::add_to_group(const Row& row) {
   is_empty_ = false;
-  std::string order;
-  for (const JsonValue& value : values) append_order_key(value, false, &order, times_);
-  auto [at, is_new] = groups_.try_emplace(std::move(order));
-  Group& group = at->second;
+  order_.clear();
+  for (const JsonValue& value : values_) append_order_key(value, false, &order_, times_);
+  // From an index, the rows of a group come one after the other.
+  bool is_new = false;
+  if (groups_.empty() || last_->first != order_)
+    std::tie(last_, is_new) = groups_.try_emplace(order_);
+  Group& group = last_->second;
   if (is_new) {
+    JsonValue::Array values = values_;
     for (std::size_t number = 0; number < values.size(); ++number) {
       ASHLAR_TRY(respell(row.key, spec_.by[number].path, &values[number]));
     }
     group.values = to_json(JsonValue::array(std::move(values)));
     group.states.resize(spec_.values.size());
-    bytes_ += 128 + at->first.size() + group.values.size();
+    bytes_ += 128 + order_.size() + group.values.size();
   }
   for (std::size_t number = 0; number < spec_.values.size(); ++number) {
     AggregateState& state = group.states[number];

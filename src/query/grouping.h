@@ -67,7 +67,8 @@ class Grouper {
 
   Status add(const Row& row);
   Status finish();
-  Status add_to(JsonValue::Array values, const Row& row);
+  // To the group of values_.
+  Status add_to_group(const Row& row);
   Status respell(std::string_view key, const SingularPath& path, JsonValue* value);
   Status respell_extremes(Group* group);
   Status spill();
@@ -77,7 +78,10 @@ class Grouper {
   QueryRun* covered_run_ = nullptr;
   TimeOrder times_ = TimeOrder::kInstant;
   ExternalSorter sorter_;
-  std::map<std::string, Group> groups_;  // by order keys of their values
+  std::map<std::string, Group> groups_;          // by order keys of their values
+  std::map<std::string, Group>::iterator last_;  // that got a row, unless there are none
+  JsonValue::Array values_ = JsonValue::Array(spec_.by.size());  // of the row that is added
+  std::string order_;                                            // their order key
   std::size_t bytes_ = 0;
   bool is_empty_ = true;
 };

@@ -1,11 +1,15 @@
 #include "query/index_access.h"
 
 #include <algorithm>
+#include <bit>
 #include <functional>
 #include <limits>
 #include <utility>
 
+#include "base/immediate.h"
 #include "base/key_prefix.h"
+#include "base/range_tombstones.h"
+#include "base/recycled.h"
 #include "base/try.h"
 #include "document/json_order.h"
 #include "query/field_bounds.h"
@@ -19,6 +23,8 @@ constexpr std::size_t kEstimatedIntervals = 20;
 constexpr std::size_t kMergedIntervals = 100;
 // Bounds take about so much at most, where values of one field are put behind those of another.
 constexpr std::size_t kCombinedBytes = std::size_t{1} << 20;
+// Inside run_immediately(), an access has no more intervals.
+constexpr std::size_t kMaximumImmediateIntervals = 256;
 // That many entries are read where they are planned with.
 constexpr std::size_t kFewEntries = 8;
 
@@ -50,7 +56,9 @@ std::string bytes_of(const Index& index, std::size_t field, const std::string& f
 
 IndexBounds bounds_of(const Index& index, std::size_t field, const std::string& front,
                       const ValueInterval& exact) {
-  const ValueInterval interval = index.collation() != nullptr ? collated(exact) : exact;
+  std::optional<ValueInterval> wider;
+  const ValueInterval& interval =
+      index.collation() != nullptr ? wider.emplace(collated(exact)) : exact;
   IndexBounds bounds{front, end_of_prefix(front)};
   const bool descending = index.descending(field);
   std::string low = bytes_of(index, field, front, interval.low, interval.low.behind != descending);
@@ -66,6 +74,7 @@ IndexBounds bounds_of(const Index& index, std::size_t field, const std::string& 
 // Sorted, and those that overlap made one. Those that touch may have other values in their first
 // fields.
 std::vector<IndexBounds> settle(std::vector<IndexBounds> bounds) {
+  if (bounds.size() == 1 && before_end(bounds.front().from, bounds.front().to)) return bounds;
   std::sort(bounds.begin(), bounds.end(),
             [](const IndexBounds& a, const IndexBounds& b) { return a.from < b.from; });
   std::vector<IndexBounds> settled;
@@ -86,20 +95,22 @@ class BoundsBuilder {
  public:
   explicit BoundsBuilder(IndexAccess* access) : access_(access), index_(*access->index) {}
 
-  void build(const std::vector<ValueSet>& sets) {
+  // Moves the sets that it uses to IndexAccess::bounded_values.
+  void build(std::vector<ValueSet>& sets) {
+    access_->bounded_values.reserve(sets.size());
     std::vector<std::string> fronts(1);
     bool ends_in_range = false;
     for (std::size_t field = 0; field < sets.size() && !ends_in_range; ++field) {
       const ValueSet& values = sets[field];
       if (values.is_all() || fronts.size() * values.intervals().size() > kMaximumIntervals) break;
       if (field > 0 && combine_to_too_much(field, values, fronts)) break;
-      access_->bounded_values.push_back(values);
       ends_in_range = !values.is_points();
       if (ends_in_range) {
         add_ranges(field, values, fronts);
       } else {
         extend(field, values, &fronts);
       }
+      access_->bounded_values.push_back(std::move(sets[field]));
     }
     if (!ends_in_range) {
       for (const std::string& front : fronts) bounds_.push_back({front, end_of_prefix(front)});
@@ -132,7 +143,11 @@ class BoundsBuilder {
 
   void extend(std::size_t field, const ValueSet& values, std::vector<std::string>* fronts) {
     const bool is_fixed = values.intervals().size() == 1 && access_->fixed_fields == field;
-    if (is_fixed) ++access_->fixed_fields;
+    if (is_fixed) {
+      ++access_->fixed_fields;
+      fronts->front() = bytes_of(index_, field, fronts->front(), values.intervals()[0].low, false);
+      return;
+    }
     std::vector<std::string> longer;
     for (const std::string& front : *fronts) {
       for (const ValueInterval& interval : values.intervals()) {
@@ -153,6 +168,7 @@ Result<double> estimate(IndexReader& reader, const std::vector<IndexBounds>& bou
   double entries = 0;
   const std::size_t asked = std::min(bounds.size(), kEstimatedIntervals);
   for (std::size_t number = 0; number < asked; ++number) {
+    if (number > 0) ASHLAR_TRY(immediate::check_time());
     // Spread over all of them.
     ASHLAR_TRY_ASSIGN(const uint64_t found,
                       reader.estimate(bounds[number * bounds.size() / asked]));
@@ -171,9 +187,10 @@ Status choose_rarest(const IndexAccess& access, const FilterNode& filter, std::s
   }
   const auto points = required_points(filter, access.index->path(sets->size() - 1), access.times);
   if (points.size() < 2) return {};
-  std::vector<ValueSet> tried = *sets;
   double fewest = std::numeric_limits<double>::infinity();
   for (const ValueSet& point : points) {
+    ASHLAR_TRY(immediate::check_time());
+    std::vector<ValueSet> tried = *sets;
     tried.back() = point;
     IndexAccess trial;
     trial.index = access.index;
@@ -440,7 +457,8 @@ Result<bool> has_nested_arrays(const IndexAccess& access, const IndexBounds& arr
   const Index& index = *access.index;
   const std::size_t front = access.bounds.front().from.size();
   const auto cursor = IndexReader(access.index, moment).entries(arrays);
-  for (; cursor->valid(); cursor->next()) {
+  for (uint64_t step = 0; cursor->valid(); cursor->next(), ++step) {
+    ASHLAR_TRY(immediate::check_step(step));
     std::string_view values = cursor->entry().values.substr(front);
     if (values.find(values.front(), 1) == std::string_view::npos) continue;  // the byte of the type
     ASHLAR_TRY_ASSIGN(const JsonValue array,
@@ -546,10 +564,12 @@ Result<bool> rules_out(const std::shared_ptr<const Index>& index, const std::str
   return false;
 }
 
-Result<IndexAccess> make_index_access(std::shared_ptr<const Index> index, const FilterNode& written,
-                                      const QuerySpec& spec, ReadMoment& moment,
-                                      std::string_view resumed) {
-  IndexAccess access;
+Result<std::shared_ptr<IndexAccess>> make_index_access(std::shared_ptr<const Index> index,
+                                                       const FilterNode& written,
+                                                       const QuerySpec& spec, ReadMoment& moment,
+                                                       std::string_view resumed) {
+  auto made = std::allocate_shared<IndexAccess>(RecyclingAllocator<IndexAccess>());
+  IndexAccess& access = *made;
   access.index = std::move(index);
   IndexReader reader(access.index, moment);
   ASHLAR_TRY_ASSIGN(const FilterNodePtr simpler, simplify_searches(written, reader, &access));
@@ -558,6 +578,7 @@ Result<IndexAccess> make_index_access(std::shared_ptr<const Index> index, const 
   access.is_widened = access.is_widened || has_wider_bounds(filter, access.times);
   std::vector<ValueSet> sets;
   sets.reserve(access.index->field_count());
+  std::size_t intervals = 1;
   for (std::size_t field = 0; field < access.index->field_count(); ++field) {
     ASHLAR_TRY_ASSIGN(const bool many, reader.has_trait(IndexTrait::kManyValues, field));
     access.many_values.push_back(many);
@@ -571,30 +592,62 @@ Result<IndexAccess> make_index_access(std::shared_ptr<const Index> index, const 
       ASHLAR_TRY_ASSIGN(const bool long_arrays, reader.has_trait(IndexTrait::kLongArrays, field));
       if (long_arrays) values = ValueSet::all();
     }
+    intervals = std::min(intervals * values.intervals().size(), kMaximumIntervals);
+    if (intervals > kMaximumImmediateIntervals) ASHLAR_TRY(immediate::check_wait());
     sets.push_back(std::move(values));
     if (many) ASHLAR_TRY(choose_rarest(access, filter, resumed, reader, &sets));
   }
   BoundsBuilder(&access).build(sets);
   access.exact = says_all(access, filter);
   ASHLAR_TRY_ASSIGN(access.ordered_fields, count_ordered_fields(access, spec, reader));
-  const auto is_exclusive = [](const ValueSet& values) {
-    return is_exact_operand(values.intervals().front().low.value);
-  };
-  if (access.index->options().unique && access.in_key_order &&
-      std::ranges::all_of(access.bounded_values, is_exclusive)) {
-    ASHLAR_TRY(look_up_unique(moment, &access));
-    return access;
-  }
-  const bool may_be_few = access.bounds.size() == 1 && access.fixed_fields > 0 &&
-                          access.fixed_fields == access.bounded_values.size();
-  if (may_be_few && !moment.notes_reads()) ASHLAR_TRY(look_for_few(reader, &access));
-  if (access.known_entries) return access;
   if (!access.exact) {
     add_field_tests(sets, &access);
     access.entry_filter = make_entry_filter(access, filter);
   }
-  ASHLAR_TRY_ASSIGN(access.entries, estimate(reader, access.bounds));
-  return access;
+  return made;
+}
+
+Status estimate_access(IndexAccess* access, ReadMoment& moment) {
+  IndexReader reader(access->index, moment);
+  const auto is_exclusive = [](const ValueSet& values) {
+    return is_exact_operand(values.intervals().front().low.value);
+  };
+  const bool is_unique = access->index->options().unique && access->in_key_order &&
+                         std::ranges::all_of(access->bounded_values, is_exclusive);
+  const bool may_be_few = access->bounds.size() == 1 && access->fixed_fields > 0 &&
+                          access->fixed_fields == access->bounded_values.size();
+  if (is_unique) {
+    ASHLAR_TRY(look_up_unique(moment, access));
+  } else if (may_be_few && !moment.notes_reads()) {
+    ASHLAR_TRY(look_for_few(reader, access));
+  }
+  if (is_unique || access->known_entries) {
+    access->field_tests.clear();
+    access->entry_filter = nullptr;
+    return {};
+  }
+  ASHLAR_TRY_ASSIGN(access->entries, estimate(reader, access->bounds));
+  return {};
+}
+
+bool append_unique_key(const Index& index, const FilterNode& filter, std::string* key) {
+  const bool is_list = filter.op == FilterOperator::kAnd;
+  const std::size_t count = is_list ? filter.children.size() : 1;
+  if (!index.options().unique || index.collation() != nullptr || count != index.field_count())
+    return false;
+  uint32_t used = 0;  // a bit for each condition
+  key->append(index.entries_begin());
+  for (std::size_t field = 0; field < count; ++field) {
+    const JsonValue* value = nullptr;
+    for (std::size_t at = 0; at < count && value == nullptr; ++at) {
+      const FilterNode& condition = is_list ? *filter.children[at] : filter;
+      if (condition.times == TimeOrder::kText) value = required_value(condition, index.path(field));
+      if (value != nullptr) used |= 1U << at;
+    }
+    if (value == nullptr || selects_position(index.path(field))) return false;
+    append_order_key(*value, index.descending(field), key, TimeOrder::kText);
+  }
+  return std::cmp_equal(std::popcount(used), count);
 }
 
 Result<std::optional<uint64_t>> count_entries(const IndexAccess& access, ReadMoment& moment,
@@ -603,7 +656,8 @@ Result<std::optional<uint64_t>> count_entries(const IndexAccess& access, ReadMom
   uint64_t entries = 0;
   for (const IndexBounds& bounds : access.bounds) {
     const auto cursor = reader.entries(bounds, false, most + 1 - entries);
-    if (cursor->valid()) entries += 1 + cursor->pass(most - entries);
+    for (; cursor->valid(); cursor->next()) ASHLAR_TRY(immediate::check_step(entries++));
+    ASHLAR_TRY(immediate::check_time());
     ASHLAR_TRY(cursor->status());
     if (entries > most) return std::optional<uint64_t>();
   }

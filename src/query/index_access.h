@@ -26,9 +26,16 @@ Result<bool> rules_out(const std::shared_ptr<const Index>& index, const std::str
 // The part of a usable index that holds all documents that match `filter`, which is the query's or
 // a part of it. `resumed` holds the values of the entry after which a scan of the index continues,
 // if any. Errors of reading.
-Result<IndexAccess> make_index_access(std::shared_ptr<const Index> index, const FilterNode& filter,
-                                      const QuerySpec& spec, ReadMoment& moment,
-                                      std::string_view resumed = {});
+Result<std::shared_ptr<IndexAccess>> make_index_access(std::shared_ptr<const Index> index,
+                                                       const FilterNode& filter,
+                                                       const QuerySpec& spec, ReadMoment& moment,
+                                                       std::string_view resumed = {});
+// Fills in IndexAccess::entries, and known_entries if they are few. Errors of reading.
+Status estimate_access(IndexAccess* access, ReadMoment& moment);
+
+// If the filter only fixes each field of a unique index, appends the key of the one entry that a
+// match would have. Otherwise it returns false, and *key is unspecified.
+bool append_unique_key(const Index& index, const FilterNode& filter, std::string* key);
 
 // Entries of this part, if there are no more than `most`. Errors of reading.
 Result<std::optional<uint64_t>> count_entries(const IndexAccess& access, ReadMoment& moment,

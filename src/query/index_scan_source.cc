@@ -1,7 +1,7 @@
 // The keys in a part of an index, in the order of its entries.
 #include <algorithm>
-#include <deque>
 #include <utility>
+#include <vector>
 
 #include "base/key_prefix.h"
 #include "base/key_space.h"
@@ -15,9 +15,9 @@ namespace {
 // A reverse scan holds this many entries with equal values, to return them by ascending key. It
 // reads a larger group forwards.
 constexpr std::size_t kMaximumHeldTies = 32;
-constexpr uint64_t kEntriesPassedAtOnce = 256;
+constexpr uint64_t kEntriesPassedAtOnce = 64;
 
-class IndexScanSource : public RowSource {
+class IndexScanSource final : public RowSource, public Recycled<IndexScanSource> {
  public:
   IndexScanSource(PlanNode& node, const RunContext& context, const std::vector<IndexBounds>& bounds)
       : node_(node),
@@ -30,21 +30,24 @@ class IndexScanSource : public RowSource {
     for (const IndexBounds& each : bounds) ranges_.push_back({each, order_.reverse});
     if (order_.reverse) std::ranges::reverse(ranges_);
     if (spec_.after) failure_ = resume(*spec_.after);
+    std::ranges::reverse(ranges_);
   }
 
   Result<bool> next(Row* row) override {
     if (held_ == 0) {
       ASHLAR_TRY_ASSIGN(const bool found, move());
       if (!found) return false;
+      row->begin(user_key(cursor_->entry().key), cursor_->entry().values);
       if (!holds_ties()) {
-        row->begin(user_key(cursor_->entry().key), cursor_->entry().values);
         ASHLAR_TRY(node_.counts_values ? count_equal_values(row) : Status());
         return true;
       }
-      ASHLAR_TRY(hold_ties());
+      ASHLAR_TRY_ASSIGN(const bool has_ties, move_within(row->order));
+      if (!has_ties) return true;
+      ASHLAR_TRY(hold_ties(row));
       if (held_ == 0) return next(row);
     }
-    std::swap(*row, ties_[--held_]);
+    row->swap(ties_[--held_]);
     return true;
   }
 
@@ -74,7 +77,7 @@ class IndexScanSource : public RowSource {
   bool do_keys_ascend() const { return order_.orders_ties || !order_.reverse; }
 
   bool holds_ties() const {
-    return ranges_.front().reverse && order_.orders_ties && is_whole_order_;
+    return ranges_.back().reverse && order_.orders_ties && is_whole_order_;
   }
 
   // Appends the part of `bounds` that lies within [from, to).
@@ -84,8 +87,9 @@ class IndexScanSource : public RowSource {
     ranges_.push_back({std::move(bounds), reverse});
   }
 
-  // Cuts off what earlier pages have shown. A token's fields before the order are replaced by those
-  // of the bounds, since merged bounds differ in them, and the filter's values may have changed.
+  // Cuts off what earlier pages have shown, while ranges_ is still in the order of reading. A
+  // token's fields before the order are replaced by those of the bounds, since merged bounds differ
+  // in them, and the filter's values may have changed.
   Status resume(const ResumePoint& after) {
     const bool is_sorted_later = context_.order != RowOrder::kByIndex;
     if (ranges_.empty() || (is_sorted_later && !may_seek_sort_key())) return {};
@@ -157,14 +161,14 @@ class IndexScanSource : public RowSource {
       while (cursor_ == nullptr || !cursor_->valid()) {
         if (cursor_ != nullptr) {
           ASHLAR_TRY(std::exchange(cursor_, nullptr)->status());
-          ranges_.pop_front();
+          ranges_.pop_back();
         }
         if (!failure_.ok()) return Status::invalid_argument("no resume token");
         if (ranges_.empty()) return false;
-        const auto& [bounds, reverse] = ranges_.front();
+        const auto& [bounds, reverse] = ranges_.back();
         // Without an end, from and to are both empty for a whole index alone.
         if (!bounds.to.empty() && bounds.to <= bounds.from) {
-          ranges_.pop_front();
+          ranges_.pop_back();
         } else {
           cursor_ = reader_.entries(bounds, reverse, node_.skips_values ? 1 : UINT64_MAX);
         }
@@ -191,9 +195,11 @@ class IndexScanSource : public RowSource {
   Result<uint64_t> pass_entries(uint64_t most, std::string_view stored_prefix) {
     uint64_t all = 0;
     while (all < most && !is_ahead_) {
+      // A leap takes the cursor's entry too, which is counted already.
+      const uint64_t leapt = all > 0 && stored_prefix.empty() ? cursor_->leap(most - all) : 0;
       const uint64_t step = std::min(most - all, kEntriesPassedAtOnce);
-      const uint64_t passed = cursor_->pass(step, stored_prefix);
-      is_ahead_ = passed < step;
+      const uint64_t passed = leapt > 0 ? leapt - 1 : cursor_->pass(step, stored_prefix);
+      is_ahead_ = leapt > 0 || passed < step;
       all += passed;
       ASHLAR_TRY(context_.count_row(passed));
     }
@@ -209,7 +215,7 @@ class IndexScanSource : public RowSource {
       return {};
     }
     // The rest of the same bounds comes next.
-    ASHLAR_TRY_ASSIGN(ranges_.front().bounds.from,
+    ASHLAR_TRY_ASSIGN(ranges_.back().bounds.from,
                       reader_.behind_first_value(cursor_->entry().values));
     cursor_ = nullptr;
     return {};
@@ -246,14 +252,16 @@ class IndexScanSource : public RowSource {
     }
   }
 
-  // Takes the entries that have the values of the cursor's. If they are too many it takes none, and
-  // puts their range first.
-  Status hold_ties() {
+  // Takes `first` and the entries from the cursor's on that have its values. If they are too many
+  // it takes none, and puts their range first.
+  Status hold_ties(Row* first) {
+    if (ties_.empty()) ties_.emplace_back();
+    ties_[held_++].swap(*first);
     for (bool found = true; found;) {
       if (held_ == kMaximumHeldTies) {
         const std::string& values = ties_.front().order;
-        ranges_.front().bounds.to = values;
-        ranges_.push_front({{values, end_of_prefix(values)}, false});
+        ranges_.back().bounds.to = values;
+        ranges_.push_back({{values, end_of_prefix(values)}, false});
         cursor_ = nullptr;
         held_ = 0;
         return {};
@@ -273,7 +281,7 @@ class IndexScanSource : public RowSource {
   IndexReader reader_;
   const bool is_whole_order_;  // the index has no field after those of the order
   const bool has_only_prefix_ = spec_.prefix == index_.options().prefix;
-  std::deque<Range> ranges_;  // what is left to read; the cursor is in the first
+  std::vector<Range> ranges_;  // what is left to read, from the back; the cursor is in the last
   std::unique_ptr<IndexCursor> cursor_;
   bool is_ahead_ = false;                      // the cursor's entry is the next one
   std::pair<std::string, std::string> shown_;  // the values and key of the last page's last row

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/cpu_time.h"
+#include "base/immediate.h"
 #include "base/try.h"
 #include "filter/filter_folding.h"
 
@@ -21,6 +22,8 @@ Result<bool> LimitedMatcher::matches(std::string_view key, const JsonValue& docu
                              " documents; one with up to " + std::to_string(kFreeConditions) +
                              " has no such limit");
   }
+  // A condition may look at every value, which takes less time than it took to parse that.
+  ASHLAR_TRY(immediate::check_parse(text_bytes * size_.conditions / 4));
   ASHLAR_TRY(check_document_steps(*filter_, size_, document, text_bytes));
   if (size_.pattern_width <= kFreeStepsPerByte)
     return ashlar::matches(*filter_, document, PathRoot::kDocument, key);

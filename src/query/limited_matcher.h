@@ -29,6 +29,10 @@ class LimitedMatcher {
   // `text_bytes` is the document's length.
   //   kTooLarge  beyond these limits, or those of check_document_steps().
   Result<bool> matches(std::string_view key, const JsonValue& document, std::size_t text_bytes);
+  // Whether a call of matches() has no effect on later ones.
+  bool counts_nothing() const {
+    return size_.conditions <= kFreeConditions && size_.pattern_width == 0;
+  }
 
  private:
   const FilterNodePtr filter_;

@@ -32,7 +32,7 @@ class MergedScanSource : public RowSource {
       if (part.has_row && (first == nullptr || comes_before(part, *first))) first = &part;
     }
     if (first == nullptr) return false;
-    std::swap(*row, first->row);
+    row->swap(first->row);
     first->has_row = false;
     return true;
   }
@@ -106,7 +106,7 @@ class SortedTiesSource : public RowSource {
   }
 
   Status advance(Row* taken) {
-    std::swap(*taken, row_);
+    taken->swap(row_);
     ASHLAR_TRY(context_.count_row());
     ASHLAR_TRY_ASSIGN(has_row_, entries_->next(&row_));
     return {};

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/recycled.h"
 #include "index/index_reader.h"
 #include "query/field_bounds.h"
 #include "query/query_spec.h"
@@ -78,7 +79,7 @@ struct IndexOrder {
   bool orders_ties = false;
 };
 
-struct PlanNode {
+struct PlanNode final : Recycled<PlanNode> {
   enum class Kind : unsigned char {
     kScan,       // all documents with the prefix, by key
     kKeyList,    // the keys that the filter lists, ascending; rows have no document
@@ -133,6 +134,11 @@ struct Plan {
   uint64_t index = 0;  // Index::order_number(), if it is an index's, with the marks of ResumePoint
   bool covered = false;
 };
+
+// Plan::name for a scan of the index.
+inline std::string plan_name(const Index& index) {
+  return "index " + index.name();
+}
 
 // Whether what led to the node's rows says all that the filter does, so that each of them matches.
 bool are_matches(const PlanNode& node);

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/immediate.h"
 #include "base/key_prefix.h"
 #include "base/key_space.h"
 #include "base/try.h"
@@ -23,6 +24,8 @@ using AccessPtr = std::shared_ptr<const IndexAccess>;
 constexpr std::size_t kIntersectedIndexes = 4;
 // An index that leaves no more is taken unseen, and one whose few entries are known.
 constexpr double kTakenUnseen = 4;
+// A scan that costs this many times as much as a page of an index is not considered.
+constexpr double kObviousCostRatio = 4;
 // Of what a scan would cost.
 constexpr double kShareForCounting = 0.02;
 constexpr char kScan[] = "scan";
@@ -68,7 +71,13 @@ class Planner {
   Result<Plan> choose() {
     if (spec_.keys && spec_.keys->is_points() && (forced().empty() || forced() == kListedKeys))
       return listed_keys(spec_.keys->intervals().size());
-    ASHLAR_TRY(prepare());
+    ASHLAR_TRY(find_accesses());
+    ASHLAR_TRY(find_obvious_access());
+    if (obvious_ != nullptr && !spec_.is_explained) {
+      ASHLAR_TRY(add_index_scan(obvious_));
+      return cheapest();
+    }
+    ASHLAR_TRY(estimate_accesses());
     if (!finds_few_) {
       ASHLAR_TRY_ASSIGN(const bool is_nothing, finds_nothing());
       if (is_nothing) return nothing();
@@ -86,16 +95,14 @@ class Planner {
 
  private:
   Status add_plans() {
-    for (const AccessPtr& access : accesses_) ASHLAR_TRY(add_index_scan(access));
+    for (const auto& access : accesses_) ASHLAR_TRY(add_index_scan(access));
     if (finds_few_) return {};
     // Estimates change between unsorted pages, so the choice should not depend on them.
-    const bool is_page = spec_.sort.empty() &&
-                         (spec_.skip > 0 || (spec_.page_rows > 0 && spec_.page_rows != UINT64_MAX));
-    const auto decides = [this](const AccessPtr& access) {
-      return access->exact && access->has_bounds() &&
-             access->index->options().prefix == spec_.prefix;
+    const auto decides = [this](const auto& access) {
+      return access->has_bounds() && has_only_matches(*access);
     };
-    if (!is_page || spec_.after || !forced().empty() || std::ranges::none_of(accesses_, decides))
+    if (obvious_ == nullptr && (!is_unsorted_page() || spec_.after || !forced().empty() ||
+                                std::ranges::none_of(accesses_, decides)))
       add_scan();
     add_intersections();
     add_indexes_by_key();
@@ -104,28 +111,74 @@ class Planner {
   }
 
   // --- What is known ---
-  Status prepare() {
+  bool is_unsorted_page() const {
+    return spec_.sort.empty() &&
+           (spec_.skip > 0 || (spec_.page_rows > 0 && spec_.page_rows != UINT64_MAX));
+  }
+
+  bool has_only_matches(const IndexAccess& access) const {
+    return access.exact && access.index->options().prefix == spec_.prefix;
+  }
+
+  static bool may_be_unique(const IndexAccess& access) {
+    return access.index->options().unique && access.in_key_order;
+  }
+
+  // Only those that may_be_unique() are estimated.
+  Status find_accesses() {
     std::string_view resumed;
     if (spec_.after && !spec_.after->plan.empty()) resumed = spec_.after->order;
     for (const auto& index : indexes_) {
       if (!is_usable(*index, spec_.prefix, spec_.filter.root())) continue;
       if (forced().empty() && !may_help(*index, spec_)) continue;
-      ASHLAR_TRY_ASSIGN(IndexAccess access,
+      if (accesses_.size() > 1) ASHLAR_TRY(immediate::check_time());
+      ASHLAR_TRY_ASSIGN(accesses_.emplace_back(),
                         make_index_access(index, spec_.filter.root(), spec_, moment_, resumed));
-      const bool is_enough = access.index->options().unique && access.in_key_order &&
-                             access.entries <= 1 && forced().empty() && !spec_.after;
-      accesses_.push_back(std::make_shared<const IndexAccess>(std::move(access)));
-      if (is_enough) break;
+      IndexAccess& access = *accesses_.back();
+      if (!may_be_unique(access)) continue;
+      ASHLAR_TRY(estimate_access(&access, moment_));
+      if (access.entries <= 1 && forced().empty() && !spec_.after) break;
+    }
+    return {};
+  }
+
+  // Estimates cost as much as a small query's reads. They cannot change the choice if an index has
+  // just the matches, and it is demanded, or it is the only one and gives a page in the right
+  // order.
+  Status find_obvious_access() {
+    if (spec_.reads_paths_only || has_operator(spec_.filter.root(), FilterOperator::kOr)) return {};
+    const auto found = std::ranges::find_if(accesses_, [&](const auto& access) {
+      return forced().empty() ? accesses_.size() == 1 : forced() == plan_name(*access->index);
+    });
+    if (found == accesses_.end()) return {};
+    const IndexAccess& access = **found;
+    if (!has_only_matches(access) || access.bounds.size() != 1 || access.may_repeat()) return {};
+    bool is_obvious =
+        !forced().empty() || (!spec_.after && is_unsorted_page() && access.has_bounds());
+    if (!is_obvious && !spec_.after && !spec_.sort.empty() && spec_.limit != UINT64_MAX &&
+        !may_be_unique(access) && order_of(access, spec_).sort_fields == spec_.sort.size()) {
+      ASHLAR_TRY(count_documents());
+      const double page_cost =
+          wanted() * (kEntryCost + kFetchCost) / selectivity(spec_.filter.root());
+      is_obvious = documents_ * kScanCost > kObviousCostRatio * page_cost;
+    }
+    if (is_obvious) obvious_ = *found;
+    return {};
+  }
+
+  Status estimate_accesses() {
+    for (const auto& access : accesses_) {
+      if (!may_be_unique(*access)) ASHLAR_TRY(estimate_access(access.get(), moment_));
     }
     finds_few_ =
         forced().empty() && !spec_.after &&
-        std::any_of(accesses_.begin(), accesses_.end(), [](const AccessPtr& access) {
+        std::any_of(accesses_.begin(), accesses_.end(), [](const auto& access) {
           return access->has_bounds() && (access->known_entries || access->entries <= kTakenUnseen);
         });
-    ASHLAR_TRY(finds_few_ ? Status() : count_documents());
-    documents_ = std::max(documents_, 1.0);
+    if (!finds_few_ && documents_ == 0) ASHLAR_TRY(count_documents());
+    documents_ = finds_few_ ? 1 : std::max(documents_, 1.0);
     results_ = finds_few_ ? UINT32_MAX : documents_ * selectivity(spec_.filter.root());
-    for (const AccessPtr& access : accesses_) results_ = std::min(results_, access->entries);
+    for (const auto& access : accesses_) results_ = std::min(results_, access->entries);
     return {};
   }
 
@@ -136,16 +189,14 @@ class Planner {
     bool are_fewer = false;
     if (moment_.notes_reads()) return are_fewer;
     const auto most = static_cast<uint64_t>(scan_cost * kShareForCounting / kEntryCost);
-    for (AccessPtr& access : accesses_) {
+    for (const auto& access : accesses_) {
       if (!access->has_bounds() || access->bounds.size() > most) continue;
       // Nearly all may be deleted, and have to be passed.
       if (access->entries * kDeadEntryCost > scan_cost / 4) continue;
       ASHLAR_TRY_ASSIGN(const auto entries, count_entries(*access, moment_, most));
       if (!entries || static_cast<double>(*entries) > access->entries / 2) continue;
-      auto counted = std::make_shared<IndexAccess>(*access);
-      counted->entries = static_cast<double>(*entries);
-      results_ = std::min(results_, counted->entries);
-      access = std::move(counted);
+      access->entries = static_cast<double>(*entries);
+      results_ = std::min(results_, access->entries);
       are_fewer = true;
     }
     return are_fewer;
@@ -279,7 +330,7 @@ class Planner {
   // One entry for each value of the first field; nothing else has to be looked at.
   void add_value_scan(const AccessPtr& access, double values) {
     Plan plan;
-    plan.name = "index " + access->index->name();
+    plan.name = plan_name(*access->index);
     plan.root = make_plan_node(Kind::kIndexScan, values);
     plan.root->access = access;
     plan.root->skips_values = true;
@@ -307,8 +358,8 @@ class Planner {
     counted->bounds = *std::move(bounds);
     auto source = make_documents(counted, {}, true);
     source->children.front()->counts_values = true;
-    add("index " + access->index->name(), std::move(source), access->entries * kDeadEntryCost,
-        kStartCost, RowOrder::kByIndex, true);
+    add(plan_name(*access->index), std::move(source), access->entries * kDeadEntryCost, kStartCost,
+        RowOrder::kByIndex, true);
     return {};
   }
 
@@ -319,7 +370,7 @@ class Planner {
 
   // An index that has only the first sort fields lets the sort end early, if there is a limit.
   void add_sorted_scan(const AccessPtr& access, IndexOrder order, bool covered) {
-    add("index " + access->index->name(),
+    add(plan_name(*access->index),
         make_documents(access, spec_.limit == UINT64_MAX ? IndexOrder() : order, covered),
         access->entries * (kEntryCost + (covered ? 0 : fetched_share(*access) * kFetchCost)),
         start_cost(*access), std::nullopt, covered);
@@ -355,7 +406,7 @@ class Planner {
       fetched *= std::min(
           1.0, static_cast<double>(spec_.limit) / std::max(1.0, std::min(wanted(), results_)));
     const double first_ties = is_longer ? ties_in(*access, order) * kEntryCost : 0;
-    add("index " + index.name(), make_documents(access, order, covered),
+    add(plan_name(index), make_documents(access, order, covered),
         access->entries * (kEntryCost + fetched * kFetchCost), start_cost(*access) + first_ties,
         RowOrder::kByIndex, covered);
     plans_.back().index = order.orders_ties ? number ^ ResumePoint::kOrderedTies : number;
@@ -399,7 +450,7 @@ class Planner {
 
   void add_intersections() {
     std::vector<AccessPtr> parts;
-    for (const AccessPtr& access : accesses_) {
+    for (const auto& access : accesses_) {
       if (access->has_bounds()) parts.push_back(access);
     }
     if (!forced().starts_with("intersect ")) {
@@ -424,7 +475,7 @@ class Planner {
   // After a token in the order of the keys, one index can serve as a union of itself.
   void add_indexes_by_key() {
     if (!spec_.after || !spec_.after->plan.empty() || !spec_.sort.empty()) return;
-    for (const AccessPtr& access : accesses_) {
+    for (const auto& access : accesses_) {
       if (access->has_bounds()) add_key_plan("union", Kind::kUnion, {access}, access->entries);
     }
   }
@@ -455,7 +506,7 @@ class Planner {
       ASHLAR_TRY_ASSIGN(auto access, best_bounded(*make_and(std::move(all))));
       if (!access) return {};
       rows += access->entries;
-      branches.push_back(std::make_shared<const IndexAccess>(std::move(*access)));
+      branches.push_back(std::move(access));
     }
     branches_ = std::move(branches);
     branch_rows_ = std::min(rows, documents_);
@@ -490,14 +541,15 @@ class Planner {
     return joined;
   }
 
-  Result<std::optional<IndexAccess>> best_bounded(const FilterNode& filter) {
-    std::optional<IndexAccess> best;
+  Result<AccessPtr> best_bounded(const FilterNode& filter) {
+    AccessPtr best;
     for (const auto& index : indexes_) {
       if (!is_usable(*index, spec_.prefix, filter)) continue;
-      ASHLAR_TRY_ASSIGN(IndexAccess access, make_index_access(index, filter, spec_, moment_));
-      if (access.has_bounds() && (!best || access.entries < best->entries)) {
-        best = std::move(access);
-      }
+      ASHLAR_TRY(immediate::check_time());
+      ASHLAR_TRY_ASSIGN(auto access, make_index_access(index, filter, spec_, moment_));
+      if (!access->has_bounds()) continue;
+      ASHLAR_TRY(estimate_access(access.get(), moment_));
+      if (!best || access->entries < best->entries) best = std::move(access);
     }
     return best;
   }
@@ -526,7 +578,7 @@ class Planner {
   bool names_no_index() const {
     return forced().starts_with("index ") &&
            std::none_of(indexes_.begin(), indexes_.end(),
-                        [this](const auto& index) { return "index " + index->name() == forced(); });
+                        [this](const auto& index) { return plan_name(*index) == forced(); });
   }
 
   bool may_be_chosen(const Plan& plan) const {
@@ -569,7 +621,7 @@ class Planner {
     if (spec_.is_loop && spec_.limit > 1 && (plan->covered || scan->kind == Kind::kScan)) return;
     // A read-only database would first have to check that the indexes are complete.
     if (scan->kind == Kind::kScan && moment_.engine().read_only()) return;
-    for (const AccessPtr& access : accesses_) {
+    for (const auto& access : accesses_) {
       const Index& index = *access->index;
       const bool is_partial = index.options().sparse || !index.filter().matches_everything();
       if (access != scan->access && (access->has_bounds() || is_partial))
@@ -582,7 +634,8 @@ class Planner {
   const Indexes& indexes_;
   ReadMoment& moment_;
   const double conditions_ = count_conditions(spec_.filter.root());
-  std::vector<AccessPtr> accesses_;
+  std::vector<std::shared_ptr<IndexAccess>> accesses_;
+  AccessPtr obvious_;                // see find_obvious_access()
   std::vector<AccessPtr> branches_;  // of an `or`, if each has an index
   double branch_rows_ = 0;           // estimated
   // An index leaves so few that looking for anything better takes longer than reading them.

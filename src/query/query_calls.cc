@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/immediate.h"
 #include "base/key_space.h"
 #include "base/try.h"
 #include "document/json_text.h"
@@ -13,6 +14,7 @@
 #include "query/listed_keys.h"
 #include "query/query_cursor.h"
 #include "query/query_range_filter.h"
+#include "query/unique_lookup.h"
 #include "query/update_text.h"
 #include "query/upsert.h"
 #include "txn/change_limit.h"
@@ -82,6 +84,7 @@ Result<uint64_t> change_documents(TransactionState& transaction, std::string_vie
     });
     for (std::size_t i = 0; i < keys.size(); ++i) {
       ahead.next();
+      ASHLAR_TRY(immediate::check_time());
       ASHLAR_TRY(change(keys[i]));
       ASHLAR_TRY(limit.check("changes", i + 1, transaction.commit_bytes(), kLimitAdvice));
     }
@@ -97,6 +100,7 @@ Status update_key(TransactionState& transaction, const std::string& key, const J
   const StoredKey stored(key);
   uint64_t expires_at_ms = 0;
   ASHLAR_TRY(transaction.get(stored, text, &expires_at_ms));
+  ASHLAR_TRY(immediate::check_parse(text->size()));
   Result<JsonValue> document = update.routes().parse(*text);
   const Status status = document.ok() ? update.apply(&*document) : document.status();
   if (!status.ok()) return Status(status.code(), key + ": " + std::string(status.message()));
@@ -132,7 +136,8 @@ DocumentRange find_documents(QueryMoment moment, std::string_view prefix, std::s
                              const QueryOptions& options) {
   auto spec = QuerySpec::make(prefix, filter, options);
   if (!spec.ok()) return DocumentRange(spec.status());
-  auto run = QueryRun::start(std::move(spec).value(), std::move(moment));
+  if (auto lookup = try_unique_lookup(*spec, moment)) return DocumentRange(std::move(lookup));
+  auto run = QueryRun::start(std::move(*spec), std::move(moment));
   if (!run.ok()) return DocumentRange(run.status());
   return DocumentRange(std::make_unique<QueryCursor>(std::move(run).value()));
 }

@@ -11,7 +11,7 @@
 namespace ashlar {
 
 // Threads: one at a time.
-class QueryCursor : public DocumentCursor {
+class QueryCursor final : public DocumentCursor, public Recycled<QueryCursor> {
  public:
   explicit QueryCursor(std::unique_ptr<QueryRun> run);
 

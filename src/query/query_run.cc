@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/immediate.h"
 #include "base/key_space.h"
 #include "base/try.h"
 #include "document/json_order.h"
@@ -19,23 +20,20 @@ Result<Plan> plan_with_complete_indexes(const QuerySpec& spec, const QueryMoment
   Result<Plan> plan = make_plan(spec, moment.indexes, *moment.reads);
   const Engine& engine = moment.reads->engine();
   if (!engine.read_only() || !plan.ok() || plan->name == "scan") return plan;
-  auto complete = moment.indexes;
-  const auto removed = std::erase_if(complete, [&](const auto& index) {
-    return spec.prefix.starts_with(index->options().prefix) &&
-           has_skipped_documents(*index, engine);
-  });
-  if (removed == 0) return plan;
+  std::vector<std::shared_ptr<const Index>> complete;
+  for (const auto& index : moment.indexes) {
+    const bool is_concerned = spec.prefix.starts_with(index->options().prefix);
+    if (is_concerned && !knows_skipped_documents(*index)) ASHLAR_TRY(immediate::check_wait());
+    if (!is_concerned || !has_skipped_documents(*index, engine)) complete.push_back(index);
+  }
+  if (complete.size() == moment.indexes.size()) return plan;
   return make_plan(spec, complete, *moment.reads);
 }
 
 // With other values in the filter, an index may be read in another way or give no order at all. So
 // its place becomes a sort key, after which every plan can continue.
 Status leave_order_of(const Index& index, QuerySpec* spec) {
-  std::vector<JsonValue> values(index.field_count());
-  std::string_view rest = spec->after->order;
-  for (std::size_t field = 0; field < values.size(); ++field) {
-    ASHLAR_TRY_ASSIGN(values[field], take_order_key(&rest, index.descending(field)));
-  }
+  ASHLAR_TRY_ASSIGN(const std::vector<JsonValue> values, index.decode_values(spec->after->order));
   ResumePoint sorted{
       .fingerprint = spec->after->fingerprint, .plan = {}, .order = {}, .key = spec->after->key};
   for (const auto& [path, descending, is_key] : spec->sort) {
@@ -80,8 +78,9 @@ QueryMoment QueryMoment::of(TransactionState& transaction) {
   return moment;
 }
 
-Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec spec, QueryMoment moment,
+Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec&& spec, QueryMoment moment,
                                                   FieldCounts* field_counts) {
+  spec.is_explained = field_counts != nullptr;
   spec.is_loop = moment.is_loop;
   spec.may_change = moment.may_change;
   const auto take_times = [&](uint64_t marks) {
@@ -90,7 +89,7 @@ Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec spec, QueryMoment mo
   spec.times = moment.times;
   if (spec.after && spec.after->follows_sort()) take_times(spec.after->index);
   for (const auto& index : moment.indexes) {
-    if (!spec.after || spec.after->plan != "index " + index->name()) continue;
+    if (!spec.after || spec.after->plan != plan_name(*index)) continue;
     const auto is_known = [](uint64_t marks) {
       constexpr uint64_t kSmallMarks = ResumePoint::kInstants | ResumePoint::kWidened;
       return marks <= kSmallMarks || (marks ^ ResumePoint::kOrderedTies) <= kSmallMarks;
@@ -115,12 +114,12 @@ Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec spec, QueryMoment mo
 
 Result<bool> QueryRun::next() {
   // What next() leaves in the row at the end is not the last one. The rows' room is used again.
-  ASHLAR_TRY_ASSIGN(const bool found, source_->next(&next_row_));
+  ASHLAR_TRY_ASSIGN(const bool found, source_->next(&rows_[1 - current_]));
   if (!found && moment_.expiring_reads != nullptr)
     moment_.expiring_reads->set_whole(context_->scan, true);
   if (!found) return false;
-  context_->note_row(next_row_);
-  std::swap(row_, next_row_);
+  context_->note_row(rows_[1 - current_]);
+  current_ = 1 - current_;
   has_row_ = true;
   return true;
 }
@@ -137,6 +136,7 @@ Result<JsonValue> QueryRun::read_stored(std::string_view key) {
   const Status read = moment_.reads->get(StoredKey(key), &stored.text);
   if (read.is(StatusCode::kNotFound)) return JsonValue();
   ASHLAR_TRY(read);
+  ASHLAR_TRY(immediate::check_parse(stored.text.size()));
   ASHLAR_TRY_ASSIGN(const bool is_document, stored.parse_parts(context_->wanted));
   return is_document ? std::move(stored.document) : JsonValue();
 }
@@ -152,8 +152,8 @@ std::string QueryRun::resume_token() const {
   } else if (plan_.order == RowOrder::kSorted && spec_.times == TimeOrder::kInstant) {
     point.index = ResumePoint::kInstants;
   }
-  point.order = row_.order;
-  point.key = row_.key;
+  point.order = row().order;
+  point.key = row().key;
   return point.to_text();
 }
 

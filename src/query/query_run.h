@@ -1,12 +1,14 @@
 // A query at work.
 #pragma once
 
+#include <array>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "ashlar/query.h"
+#include "base/recycled.h"
 #include "index/index_catalogue.h"
 #include "index/index_set.h"
 #include "index/read_moment.h"
@@ -38,11 +40,11 @@ struct QueryMoment {
 // Plans a query when it is made, and runs it while rows are taken.
 //
 // Threads: one at a time.
-class QueryRun {
+class QueryRun final : public Recycled<QueryRun> {
  public:
   // Errors of planning. `field_counts` is for explain(), and must outlive the run. With it, steps
   // also take the time.
-  static Result<std::unique_ptr<QueryRun>> start(QuerySpec spec, QueryMoment moment,
+  static Result<std::unique_ptr<QueryRun>> start(QuerySpec&& spec, QueryMoment moment,
                                                  FieldCounts* field_counts = nullptr);
 
   // Goes to the next row; false at the end.
@@ -50,8 +52,8 @@ class QueryRun {
   // Instead of next(): the number of rows.
   Result<uint64_t> count();
   // The row it is at; its document is parsed if nothing had to be sorted.
-  Row& row() { return row_; }
-  const Row& row() const { return row_; }
+  Row& row() { return rows_[current_]; }
+  const Row& row() const { return rows_[current_]; }
 
   // The parts that the query reads of the stored document with this key; null if it is gone. Index
   // entries do not record how a number was written, so a result that shows one has to read it here.
@@ -63,7 +65,7 @@ class QueryRun {
   std::string resume_token() const;
 
  private:
-  QueryRun(QuerySpec spec, QueryMoment moment)
+  QueryRun(QuerySpec&& spec, QueryMoment&& moment)
       : spec_(std::move(spec)), moment_(std::move(moment)) {}
 
   const QuerySpec spec_;
@@ -71,8 +73,8 @@ class QueryRun {
   Plan plan_;
   std::optional<RunContext> context_;
   std::unique_ptr<RowSource> source_;
-  Row row_;
-  Row next_row_;
+  std::array<Row, 2> rows_;  // the one that it is at, and room for the next
+  std::size_t current_ = 0;
   bool has_row_ = false;
   mutable uint64_t fingerprint_ = 0;  // of spec_, once it was needed
 };

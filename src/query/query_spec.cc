@@ -5,6 +5,7 @@
 
 #include "base/coding.h"
 #include "base/hash.h"
+#include "base/immediate.h"
 #include "base/key_prefix.h"
 #include "base/limits.h"
 #include "base/try.h"
@@ -41,6 +42,7 @@ Result<Projection> make_projection(const QueryOptions& options) {
 // Also takes MongoDB's forms: "simple" for none, and en_US.
 Status set_collation(std::string locale, QuerySpec* spec) {
   if (locale.empty() || locale == "simple") return {};
+  ASHLAR_TRY(immediate::check_wait());  // ICU may read its rules from the disk
   std::ranges::replace(locale, '_', '-');
   ASHLAR_TRY_ASSIGN(spec->collation, Collation::open(locale));
   spec->locale = std::move(locale);
@@ -77,20 +79,20 @@ Result<QuerySpec> QuerySpec::make(std::string_view prefix, std::string_view filt
   if (prefix.size() > kMaximumKeyBytes) {
     return Status::too_large("the prefix is longer than any key");
   }
-  QuerySpec spec;
-  spec.prefix = std::string(prefix);
-  ASHLAR_TRY_ASSIGN(spec.filter, parse_limited_filter(filter));
+  ASHLAR_TRY_ASSIGN(Filter parsed, parse_limited_filter(filter));
+  QuerySpec spec{.prefix = std::string(prefix), .filter = std::move(parsed)};
   if (has_operator(spec.filter.root(), FilterOperator::kKey))
     spec.keys = key_bounds(spec.filter.root());
   if (!options.sort.empty()) ASHLAR_TRY(set_sort(options.sort, &spec));
-  ASHLAR_TRY(set_collation(locale_of_collation(options.collation), &spec));
+  if (!options.collation.empty())
+    ASHLAR_TRY(set_collation(locale_of_collation(options.collation), &spec));
   spec.limit = spec.page_rows = options.limit;
   spec.skip = options.skip;
   ASHLAR_TRY_ASSIGN(spec.projection, make_projection(options));
-  spec.forced_plan = options.plan;
+  if (!options.plan.empty()) spec.forced_plan = options.plan;
   // A fallback continues a scan in ascending order.
   spec.may_fall_back = options.plan.empty() && !(spec.sorts_by_key() && spec.sort[0].descending);
-  spec.progress = options.progress;
+  if (options.progress) spec.progress = options.progress;
   if (!options.after.empty()) {
     ASHLAR_TRY_ASSIGN(spec.after, ResumePoint::parse(options.after));
     if (spec.after->fingerprint != spec.fingerprint()) {

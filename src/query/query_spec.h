@@ -42,35 +42,36 @@ struct SortPath {
 struct Projection {
   enum class Kind : unsigned char { kWhole, kFields, kWithout, kNothing };
   Kind kind = Kind::kWhole;
-  std::vector<SingularPath> paths;
+  std::vector<SingularPath> paths{};
 };
 
 struct QuerySpec {
-  std::string prefix;  // of users' keys
-  Filter filter;
-  std::optional<ValueSet> keys;  // those that the filter allows, if it has $key
-  std::vector<SortPath> sort;
+  std::string prefix{};  // of users' keys
+  Filter filter{};
+  std::optional<ValueSet> keys{};  // those that the filter allows, if it has $key
+  std::vector<SortPath> sort{};
   // Of the strings in `sort`; empty and null: by bytes.
-  std::string locale;
-  std::shared_ptr<const Collation> collation;
+  std::string locale{};
+  std::shared_ptr<const Collation> collation{};
   uint64_t limit = UINT64_MAX;
   uint64_t skip = 0;
   uint64_t page_rows = UINT64_MAX;  // the user's limit, which a shard's `limit` is not
-  Projection projection;
+  Projection projection{};
   // Paths that are read of each document besides, by grouping; with them nothing else is.
-  std::vector<SingularPath> read_paths;
+  std::vector<SingularPath> read_paths{};
   bool reads_paths_only = false;
   // Of documents with the same values at these paths one is enough.
   bool distinct = false;
   // Only the number of documents with each value or element at the one path is wanted.
   bool counts_values = false;
-  bool may_change = false;  // QueryMoment::may_change
-  bool is_loop = false;     // QueryMoment::is_loop
-  std::optional<ResumePoint> after;
+  bool may_change = false;    // QueryMoment::may_change
+  bool is_loop = false;       // QueryMoment::is_loop
+  bool is_explained = false;  // the plan must have its estimates
+  std::optional<ResumePoint> after{};
   TimeOrder times = TimeOrder::kInstant;  // of the sort or the groups; not of the filter
-  std::string forced_plan;
+  std::string forced_plan{};
   bool may_fall_back = true;  // see PlanNode::fallbacks
-  std::function<bool(uint64_t looked_at)> progress;
+  std::function<bool(uint64_t looked_at)> progress{};
 
   // skip + limit, or UINT64_MAX.
   uint64_t wanted_rows() const { return skip + std::min(limit, UINT64_MAX - skip); }

@@ -14,8 +14,8 @@ namespace {
 constexpr uint64_t kRowsBetweenCalls = 256;
 constexpr uint64_t kRowsBetweenClocks = 32;
 
-// Counts the rows of a step and takes its time.
-class MeasuredSource : public RowSource {
+// Counts the rows of a step and takes its time. Unless the query is explained, only a leaf has one.
+class MeasuredSource final : public RowSource, public Recycled<MeasuredSource> {
  public:
   MeasuredSource(std::unique_ptr<RowSource> source, PlanNode& node, const RunContext& context)
       : source_(std::move(source)),
@@ -114,6 +114,16 @@ void Row::begin(std::string_view new_key, std::string_view new_order) {
   parsed = Parsed::kNothing;
 }
 
+void Row::swap(Row& other) noexcept {
+  key.swap(other.key);
+  order.swap(other.order);
+  text.swap(other.text);
+  std::swap(count, other.count);
+  std::swap(parsed, other.parsed);
+  if (parsed != Parsed::kNothing || other.parsed != Parsed::kNothing)
+    std::swap(document, other.document);
+}
+
 Result<bool> Row::parse_parts(const WantedParts& wanted) {
   if (parsed != Parsed::kNothing) return true;
   Result<bool> is_document = parse_document(text, wanted, &document);
@@ -123,7 +133,9 @@ Result<bool> Row::parse_parts(const WantedParts& wanted) {
 }
 
 std::unique_ptr<RowSource> make_source(PlanNode& node, const RunContext& context) {
-  auto step = std::make_unique<MeasuredSource>(make_step(node, context), node, context);
+  std::unique_ptr<RowSource> step = make_step(node, context);
+  if (context.is_timed || node.children.empty())
+    step = std::make_unique<MeasuredSource>(std::move(step), node, context);
   if (node.fallbacks.empty()) return step;
   return make_fallback(node, context, std::move(step));
 }

@@ -31,6 +31,9 @@ struct Row {
   // Makes it the row of a document that has not been read.
   void begin(std::string_view new_key, std::string_view new_order);
 
+  // Faster than std::swap(). Documents that are not parsed stay where they are.
+  void swap(Row& other) noexcept;
+
   // Parses the parts of the document that the query reads, unless a step already has. False if it
   // is not a document. Errors of parse_document().
   Result<bool> parse_parts(const WantedParts& wanted);

@@ -1,4 +1,5 @@
 // All documents with a prefix, in the order of their keys.
+#include "base/immediate.h"
 #include "base/try.h"
 #include "query/row_source.h"
 
@@ -32,6 +33,7 @@ class ScanSource : public RowSource {
     }
     ++actual_.documents;
     const Entry entry = cursor_->entry();
+    ASHLAR_TRY(immediate::check_parse(entry.value.size()));
     row->key.assign(entry.key);
     row->text.assign(entry.value);
     row->order.clear();

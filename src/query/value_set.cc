@@ -21,6 +21,11 @@ bool ends_by(const std::optional<ValueCut>& high, const ValueCut& cut) {
   return high && !is_below(cut, *high);
 }
 
+bool lies_before(const JsonValue& value, const ValueCut& cut) {
+  const std::weak_ordering order = compare_json(value, cut.value, TimeOrder::kText);
+  return order < 0 || (order == 0 && cut.behind);
+}
+
 std::optional<ValueCut> lower(const std::optional<ValueCut>& a, const std::optional<ValueCut>& b) {
   if (!a) return b;
   if (!b) return a;
@@ -30,9 +35,9 @@ std::optional<ValueCut> lower(const std::optional<ValueCut>& a, const std::optio
 // The class's first value, and the cut behind its last one. Numbers have no least: they begin
 // behind true.
 std::pair<ValueCut, std::optional<ValueCut>> bounds_of_class(const JsonValue& like) {
-  const ValueCut strings = ValueCut::before(JsonValue::string(""));
-  const ValueCut arrays = ValueCut::before(JsonValue::array());
-  const ValueCut objects = ValueCut::before(JsonValue::object());
+  const auto strings = [] { return ValueCut::before(JsonValue::string("")); };
+  const auto arrays = [] { return ValueCut::before(JsonValue::array()); };
+  const auto objects = [] { return ValueCut::before(JsonValue::object()); };
   switch (like.kind()) {
     case JsonValue::Kind::kNull:
       return {least(), ValueCut::after(JsonValue())};
@@ -40,13 +45,13 @@ std::pair<ValueCut, std::optional<ValueCut>> bounds_of_class(const JsonValue& li
       return {ValueCut::before(JsonValue::boolean(false)),
               ValueCut::after(JsonValue::boolean(true))};
     case JsonValue::Kind::kString:
-      return {strings, arrays};
+      return {strings(), arrays()};
     case JsonValue::Kind::kArray:
-      return {arrays, objects};
+      return {arrays(), objects()};
     case JsonValue::Kind::kObject:
-      return {objects, std::nullopt};
+      return {objects(), std::nullopt};
     default:
-      return {ValueCut::after(JsonValue::boolean(true)), strings};
+      return {ValueCut::after(JsonValue::boolean(true)), strings()};
   }
 }
 
@@ -74,6 +79,10 @@ bool ValueInterval::is_point() const {
 }
 
 ValueSet::ValueSet(std::vector<ValueInterval> intervals) {
+  if (intervals.size() == 1 && !ends_by(intervals.front().high, intervals.front().low)) {
+    intervals_ = std::move(intervals);
+    return;
+  }
   std::sort(intervals.begin(), intervals.end(),
             [](const ValueInterval& a, const ValueInterval& b) { return is_below(a.low, b.low); });
   for (ValueInterval& interval : intervals) {
@@ -89,12 +98,16 @@ ValueSet::ValueSet(std::vector<ValueInterval> intervals) {
 }
 
 ValueSet ValueSet::all() {
-  return ValueSet({{least(), std::nullopt}});
+  ValueSet set;
+  set.intervals_.emplace_back();
+  return set;
 }
 
 ValueSet ValueSet::point(const JsonValue& value) {
   ValueSet set;
-  set.intervals_.push_back({ValueCut::before(value), ValueCut::after(value)});
+  ValueInterval& interval = set.intervals_.emplace_back();
+  interval.low.value = value;
+  interval.high.emplace(value, true);
   return set;
 }
 
@@ -109,12 +122,14 @@ ValueSet ValueSet::points(const std::vector<JsonValue>& values) {
 ValueSet ValueSet::within_class(const JsonValue& like, std::optional<ValueCut> low,
                                 std::optional<ValueCut> high) {
   auto [first, end] = bounds_of_class(like);
-  return ValueSet({{low ? std::move(*low) : std::move(first), high ? std::move(high) : end}});
+  std::vector<ValueInterval> intervals;
+  intervals.emplace_back(std::move(low ? *low : first), std::move(high ? high : end));
+  return ValueSet(std::move(intervals));
 }
 
 bool ValueSet::is_all() const {
   return intervals_.size() == 1 && !intervals_.front().high &&
-         !is_below(least(), intervals_.front().low);
+         intervals_.front().low.value.is_null() && !intervals_.front().low.behind;
 }
 
 bool ValueSet::is_points() const {
@@ -123,7 +138,10 @@ bool ValueSet::is_points() const {
 }
 
 bool ValueSet::contains(const JsonValue& value) const {
-  return includes(point(value));
+  const auto own = std::ranges::partition_point(intervals_, [&](const ValueInterval& interval) {
+    return interval.high && !lies_before(value, *interval.high);
+  });
+  return own != intervals_.end() && !lies_before(value, own->low);
 }
 
 bool ValueSet::includes(const ValueSet& other) const {

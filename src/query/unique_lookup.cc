@@ -1,0 +1,85 @@
+#include "query/unique_lookup.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/key_space.h"
+#include "base/recycled.h"
+#include "base/try.h"
+#include "query/index_access.h"
+
+namespace ashlar {
+namespace {
+
+constexpr std::size_t kUsualEntryKeyBytes = 100;
+
+class UniqueLookup final : public DocumentCursor, public Recycled<UniqueLookup> {
+ public:
+  UniqueLookup(const QuerySpec& spec, std::shared_ptr<const Index> index, std::string entry_key,
+               ReadMoment& moment)
+      : prefix_(spec.prefix),
+        filter_(spec.filter),
+        index_(std::move(index)),
+        entry_key_(std::move(entry_key)) {
+    Status status = read(moment);
+    if (!status.is(StatusCode::kNotFound) && !status.is(StatusCode::kWrongType))
+      status_ = std::move(status);
+  }
+
+  void next() override { valid_ = false; }
+  const Status& status() const override { return status_; }
+  std::string resume_token() const override {
+    if (entry_.key.empty()) return {};
+    const bool has_instants = index_->times() == TimeOrder::kInstant;
+    ResumePoint point;
+    point.fingerprint = QuerySpec{.prefix = prefix_, .filter = filter_}.fingerprint();
+    point.plan = plan_name(*index_);
+    point.index = index_->order_number() ^ (has_instants ? ResumePoint::kInstants : 0);
+    point.order = entry_key_.substr(kEntriesBeginBytes);
+    point.key = entry_.key;
+    return point.to_text();
+  }
+
+ private:
+  Status read(ReadMoment& moment) {
+    ASHLAR_TRY(moment.get(entry_key_, &entry_value_));
+    ASHLAR_TRY_ASSIGN(const IndexEntry found, split_entry(entry_key_, entry_value_));
+    if (!user_key(found.key).starts_with(prefix_)) return {};
+    ASHLAR_TRY(moment.get(found.key, &text_));
+    entry_ = {user_key(found.key), text_};
+    valid_ = true;
+    return {};
+  }
+
+  const std::string prefix_;
+  const Filter filter_;
+  const std::shared_ptr<const Index> index_;
+  const std::string entry_key_;
+  std::string entry_value_;
+  std::string text_;
+  Status status_;
+};
+
+}  // namespace
+
+std::unique_ptr<DocumentCursor> try_unique_lookup(const QuerySpec& spec,
+                                                  const QueryMoment& moment) {
+  ReadMoment& reads = *moment.reads;
+  if (!spec.sort.empty() || spec.limit == 0 || spec.skip != 0 || spec.after ||
+      !spec.forced_plan.empty() || spec.collation != nullptr ||
+      spec.projection.kind != Projection::Kind::kWhole || moment.times != TimeOrder::kInstant ||
+      reads.notes_reads() || reads.engine().read_only())
+    return nullptr;
+  // The planner looks at no index after this one, if that is unique.
+  const auto first = std::ranges::find_if(moment.indexes, [&](const auto& index) {
+    return is_usable(*index, spec.prefix, spec.filter.root()) && may_help(*index, spec);
+  });
+  if (first == moment.indexes.end() || !(*first)->options().unique) return nullptr;
+  std::string key;
+  key.reserve(kUsualEntryKeyBytes);
+  if (!append_unique_key(**first, spec.filter.root(), &key)) return nullptr;
+  return std::make_unique<UniqueLookup>(spec, *first, std::move(key), reads);
+}
+
+}  // namespace ashlar
