@@ -150,6 +150,38 @@ TEST_F(ImmediateReads, LargeValuesAndArgumentsAreRefused) {
   transaction.rollback();
 }
 
+TEST_F(ImmediateReads, AnOldSnapshotIsRefused) {
+  ASSERT_OK(db_->set(key(1), "old"));
+  const Snapshot old = db_->snapshot();
+  for (int version = 0; version < 60'000; ++version) ASSERT_OK(db_->set(key(1), "new"));
+  ASSERT_OK(first_row()());
+  expect_refusal(0us, first_row({.snapshot = &old}));
+  expect_refusal(0us, [&] { return db_->get(key(1), {.snapshot = &old}).status(); });
+  expect_refusal(0us, [&] { return db_->get_pinned(key(1), {.snapshot = &old}).status(); });
+  expect_refusal(0us, [&] { return db_->get_many(Keys{key(1)}, {.snapshot = &old}).status(); });
+}
+
+TEST_F(ImmediateReads, ALargeTransactionGrowsOutside) {
+  Transaction transaction = db_->begin();
+  int refused_reads = 0;
+  int refused_writes = 0;
+  const auto call = [](int* refused, const std::function<Status()>& once) {
+    Status status;
+    run_immediately([&] { status = once(); });
+    *refused += status.is(StatusCode::kBusy);
+    if (!status.ok()) EXPECT_OK(once());
+  };
+  for (uint64_t number = 0; number < 20'000; ++number)
+    call(&refused_reads, [&] { return transaction.exists(key(number)).status(); });
+  for (uint64_t number = 0; number < 20'000; ++number)
+    call(&refused_writes, [&] { return transaction.set(key(number), "v"); });
+  transaction.rollback();
+  for (const int refused : {refused_reads, refused_writes}) {
+    EXPECT_GT(refused, 0);
+    EXPECT_LT(refused, 200);
+  }
+}
+
 TEST_F(ImmediateReads, TheClockIsSetBackOutside) {
   constexpr uint64_t kErrorUs = 7'200'000'000;
   ASSERT_OK(db_->set("session", "1", {.ttl = 1h}));

@@ -68,6 +68,7 @@ TEST_F(QueryShortcuts, LookupsAndPagesAreThoseOfThePlan) {
     compare(prefix, R"({"b": 3.0, "a": )" + text(random.below(130)) + '}', {});
     compare(prefix, "a = 1 and a = " + text(random.below(3)), {});
     compare(prefix, city, {.limit = random.between(1, 40)});
+    compare(prefix, city + " and score = " + text(random.below(3)), {.limit = 1});
     compare(prefix, city, {.sort = {"-score"}, .limit = random.below(9), .skip = random.below(9)});
     compare(prefix, city + " and score < 2", {.sort = {"-score"}, .limit = random.between(1, 4)});
     compare(prefix, "", {.sort = {"city", "score"}, .limit = random.between(1, 40)});

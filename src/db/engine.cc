@@ -29,6 +29,7 @@ bool sample_this_call() {
 
 Status Engine::find(std::string_view key, const Snapshot* snapshot, FoundEntry* found,
                     uint64_t now_ms) const {
+  if (snapshot != nullptr) ASHLAR_TRY(views_.check_age(snapshot->sequence()));
   const ReadPoint point = views_.read_point(snapshot);
   return reader_.find_in(*point.view, key, point.visible, found, now_ms);
 }
@@ -41,7 +42,8 @@ std::unique_ptr<UserCursor> Engine::new_cursor(const CursorBoundsView& bounds,
   return std::make_unique<UserCursor>(
       *point.view, point.visible, now_ms != 0 ? now_ms : context_.clock.now_ms_at(point.visible),
       bounds, &views_.source_pool(), triggers_.scan_listener(), &commits_.empty_stretches(),
-      &context_.clock, has_collection_format());
+      &context_.clock, has_collection_format(),
+      snapshot != nullptr ? views_.check_age(point.visible) : Status());
 }
 
 bool Engine::may_have_job_records() const {

@@ -143,6 +143,14 @@ class Index {
   // For the commit that makes the index ready: whether another may have stored the trait alone.
   bool note_complete() const { return (milestones_.fetch_or(kComplete) & kTimeMet) != 0; }
 
+  // The planner's last estimate of the number of documents with the prefix. Threads may mix the
+  // two.
+  struct RecentEstimate {
+    std::atomic<uint64_t> documents{0};
+    std::atomic<SequenceNumber> sequence{0};  // at which it was made
+  };
+  RecentEstimate& recent_estimate() const { return recent_estimate_; }
+
   SkippedDocuments skipped() const { return skipped_.load(std::memory_order_relaxed); }
   void note_skipped(SkippedDocuments found) const {
     skipped_.store(found, std::memory_order_relaxed);
@@ -184,6 +192,7 @@ class Index {
   mutable std::atomic<uint64_t> stored_traits_{0};
   mutable std::atomic<SkippedDocuments> skipped_{SkippedDocuments::kUnknown};
   uint64_t order_number_ = 0;
+  mutable RecentEstimate recent_estimate_;
 };
 
 }  // namespace ashlar

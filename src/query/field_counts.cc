@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/immediate.h"
 #include "base/key_prefix.h"
 #include "filter/path_text.h"
 #include "filter/path_values.h"
@@ -88,6 +89,8 @@ Status FieldCounts::sample(const QuerySpec& spec, ReadMoment& moment) {
   JsonValue document;
   for (std::size_t bytes = 0; cursor->valid() && bytes < kMaximumSampledBytes; cursor->next()) {
     bytes += cursor->entry().value.size();
+    ASHLAR_TRY(immediate::check_parse(cursor->entry().value.size()));
+    ASHLAR_TRY(immediate::check_time());
     // The query itself has not met a value that is beyond the limits, so it is no error here.
     if (parse_document(cursor->entry().value, wanted, &document).value_or(false)) add(document);
   }

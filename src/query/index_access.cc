@@ -630,11 +630,10 @@ Status estimate_access(IndexAccess* access, ReadMoment& moment) {
   return {};
 }
 
-bool append_unique_key(const Index& index, const FilterNode& filter, std::string* key) {
+bool append_fixed_values(const Index& index, const FilterNode& filter, std::string* key) {
   const bool is_list = filter.op == FilterOperator::kAnd;
   const std::size_t count = is_list ? filter.children.size() : 1;
-  if (!index.options().unique || index.collation() != nullptr || count != index.field_count())
-    return false;
+  if (index.collation() != nullptr || count != index.field_count()) return false;
   uint32_t used = 0;  // a bit for each condition
   key->append(index.entries_begin());
   for (std::size_t field = 0; field < count; ++field) {

@@ -33,9 +33,9 @@ Result<std::shared_ptr<IndexAccess>> make_index_access(std::shared_ptr<const Ind
 // Fills in IndexAccess::entries, and known_entries if they are few. Errors of reading.
 Status estimate_access(IndexAccess* access, ReadMoment& moment);
 
-// If the filter only fixes each field of a unique index, appends the key of the one entry that a
-// match would have. Otherwise it returns false, and *key is unspecified.
-bool append_unique_key(const Index& index, const FilterNode& filter, std::string* key);
+// If the filter only fixes each field of the index, appends what the keys of the matches' entries
+// start with. Otherwise it returns false, and *key is unspecified.
+bool append_fixed_values(const Index& index, const FilterNode& filter, std::string* key);
 
 // Entries of this part, if there are no more than `most`. Errors of reading.
 Result<std::optional<uint64_t>> count_entries(const IndexAccess& access, ReadMoment& moment,

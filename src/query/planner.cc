@@ -26,6 +26,8 @@ constexpr std::size_t kIntersectedIndexes = 4;
 constexpr double kTakenUnseen = 4;
 // A scan that costs this many times as much as a page of an index is not considered.
 constexpr double kObviousCostRatio = 4;
+// For this many commits, a prefix is trusted to stay that large.
+constexpr uint64_t kCommitsPerEstimate = 64;
 // Of what a scan would cost.
 constexpr double kShareForCounting = 0.02;
 constexpr char kScan[] = "scan";
@@ -157,13 +159,27 @@ class Planner {
         !forced().empty() || (!spec_.after && is_unsorted_page() && access.has_bounds());
     if (!is_obvious && !spec_.after && !spec_.sort.empty() && spec_.limit != UINT64_MAX &&
         !may_be_unique(access) && order_of(access, spec_).sort_fields == spec_.sort.size()) {
-      ASHLAR_TRY(count_documents());
       const double page_cost =
           wanted() * (kEntryCost + kFetchCost) / selectivity(spec_.filter.root());
-      is_obvious = documents_ * kScanCost > kObviousCostRatio * page_cost;
+      ASHLAR_TRY_ASSIGN(
+          is_obvious, has_more_documents(*access.index, kObviousCostRatio * page_cost / kScanCost));
     }
     if (is_obvious) obvious_ = *found;
     return {};
+  }
+
+  // Whether the prefix, which is the index's, has more than about so many.
+  Result<bool> has_more_documents(const Index& index, double documents) {
+    Index::RecentEstimate& recent = index.recent_estimate();
+    if (!spec_.is_explained &&
+        moment_.sequence() -
+            recent.sequence<kCommitsPerEstimate&& static_cast<double>(recent.documents)> documents)
+      return true;
+    ASHLAR_TRY(count_documents());
+    if (documents_ <= documents) return false;
+    recent.documents = static_cast<uint64_t>(documents_);
+    recent.sequence = moment_.sequence();
+    return true;
   }
 
   Status estimate_accesses() {

@@ -11,10 +11,10 @@
 #include "query/distinct_cursor.h"
 #include "query/explain.h"
 #include "query/group_cursor.h"
+#include "query/index_lookup.h"
 #include "query/listed_keys.h"
 #include "query/query_cursor.h"
 #include "query/query_range_filter.h"
-#include "query/unique_lookup.h"
 #include "query/update_text.h"
 #include "query/upsert.h"
 #include "txn/change_limit.h"
@@ -136,7 +136,7 @@ DocumentRange find_documents(QueryMoment moment, std::string_view prefix, std::s
                              const QueryOptions& options) {
   auto spec = QuerySpec::make(prefix, filter, options);
   if (!spec.ok()) return DocumentRange(spec.status());
-  if (auto lookup = try_unique_lookup(*spec, moment)) return DocumentRange(std::move(lookup));
+  if (auto lookup = try_index_lookup(*spec, moment)) return DocumentRange(std::move(lookup));
   auto run = QueryRun::start(std::move(*spec), std::move(moment));
   if (!run.ok()) return DocumentRange(run.status());
   return DocumentRange(std::make_unique<QueryCursor>(std::move(run).value()));

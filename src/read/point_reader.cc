@@ -119,6 +119,7 @@ Status PointReader::bring(const ReadView& view, std::string_view key, SequenceNu
 
 Result<PinnedValue> PointReader::find_pinned(std::string_view key, const Snapshot* snapshot,
                                              const std::shared_ptr<void>* owner) const {
+  if (snapshot != nullptr) ASHLAR_TRY(views_.check_age(snapshot->sequence()));
   const EpochGuard guard;
   const ReadPoint point = views_.read_point(snapshot);
   FoundEntry found;

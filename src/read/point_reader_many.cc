@@ -58,6 +58,7 @@ inline void prefetch_step(const ReadView& view, uint64_t hash, int step, KeySear
 
 Status PointReader::find_many(std::span<const std::string_view> keys, const Snapshot* snapshot,
                               const VisitValue& visit, uint64_t now_ms) const {
+  if (snapshot != nullptr) ASHLAR_TRY(views_.check_age(snapshot->sequence()));
   if (now_ms == 0)
     now_ms = clock_.now_ms_at(snapshot != nullptr ? snapshot->sequence() : kMaximumSequence);
   ReadPoint point{};

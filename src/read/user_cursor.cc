@@ -37,8 +37,8 @@ constexpr uint64_t kCollectionSwitchDiscount = 16;
 UserCursor::UserCursor(const ReadView& view, SequenceNumber visible, uint64_t now_ms,
                        const CursorBoundsView& bounds, SourcePool* pool,
                        const ScanListener& listener, EmptyStretches* empty,
-                       const ExpiryClock* clock, bool may_have_heads)
-    : status_(view.check_order(!bounds.reverse)),
+                       const ExpiryClock* clock, bool may_have_heads, Status refusal)
+    : status_(refusal.ok() ? view.check_order(!bounds.reverse) : std::move(refusal)),
       pool_(*pool),
       sources_(status_.ok() ? pool->take(view, visible, bounds.reverse)
                             : std::make_unique<RangeSources>(view.shared_from_this())),

@@ -75,10 +75,11 @@ class UserCursor final : public LeapingCursor, public Recycled<UserCursor> {
   // `view` is to be held until the call returns, and the bounds' keys as long; `pool`, `listener`,
   // `empty` and `clock` must outlive the cursor. `visible`: the sequence to read at. `now_ms`: the
   // time by which entries are expired; `clock` is told of those. Without `may_have_heads`, no
-  // table of the view has the head of a collection.
+  // table of the view has the head of a collection. With a `refusal`, the cursor has failed.
   UserCursor(const ReadView& view, SequenceNumber visible, uint64_t now_ms,
              const CursorBoundsView& bounds, SourcePool* pool, const ScanListener& listener,
-             EmptyStretches* empty, const ExpiryClock* clock = nullptr, bool may_have_heads = true);
+             EmptyStretches* empty, const ExpiryClock* clock = nullptr, bool may_have_heads = true,
+             Status refusal = {});
   ~UserCursor() override;
 
   void next() override;

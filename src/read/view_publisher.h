@@ -1,6 +1,7 @@
 // What readers see: the current view and the newest visible sequence.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -9,6 +10,7 @@
 
 #include "ashlar/snapshot.h"
 #include "base/epoch.h"
+#include "base/immediate.h"
 #include "base/mutex.h"
 #include "read/old_views.h"
 #include "read/range_sources.h"
@@ -56,6 +58,14 @@ class ViewPublisher {
   SourcePool& source_pool() const { return source_pool_; }
 
   SequenceNumber visible() const { return visible_.load(std::memory_order_acquire); }
+  // kBusy inside run_immediately() for a reader so far behind that one key may have a millisecond's
+  // worth of newer versions in a memtable.
+  Status check_age(SequenceNumber reader) const {
+    constexpr SequenceNumber kMaximumCommitsBehind = 50'000;
+    const SequenceNumber newest = visible();
+    return newest - std::min(reader, newest) <= kMaximumCommitsBehind ? Status()
+                                                                      : immediate::check_wait();
+  }
   // Raises the visible sequence to at least `sequence`.
   void make_visible(SequenceNumber sequence);
   // The same, but only if all earlier commits are visible. Under the commit lock: no other thread

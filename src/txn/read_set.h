@@ -1,6 +1,7 @@
 // What a transaction has read: the keys and the ranges, present or not.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <memory_resource>
@@ -62,6 +63,12 @@ class ReadSet {
   void set_filter(std::shared_ptr<RangeFilter> filter) { filter_ = std::move(filter); }
   // About how much memory it takes.
   std::size_t bytes() const { return key_bytes_ + ranges_.size() * kBytesPerRange; }
+  // How many keys may have to be moved or hashed again if `added` more are recorded.
+  std::size_t moved_by(std::size_t added) const {
+    const std::size_t size = keys_.size() + added;
+    const bool grows = many_keys_ && size >= std::min(keys_.capacity(), many_keys_->bucket_count());
+    return grows ? size : 0;
+  }
   // Where ranges have looked, each key in one of them only. Valid until a cursor moves.
   KeyRanges joined_ranges(bool includes_filtered = true) const;
 

@@ -32,14 +32,22 @@ namespace {
   return read_written_string(transaction, head.value, value);
 }
 
-// Inside run_immediately(), before a read that looks at the transaction's own writes.
-Status check_backlog(const WriteSet& writes, bool in_order) {
-  constexpr std::size_t kMaximumBacklog = 1024;
-  return writes.backlog(in_order) <= kMaximumBacklog ? Status() : immediate::check_wait();
+// Inside run_immediately(), a call may put this many of the transaction's writes in order, or move
+// this many reads or writes to make room for its own. An indexed write makes several of each.
+constexpr std::size_t kMaximumBacklog = 1024;
+constexpr std::size_t kMaximumMoved = 8192;
+constexpr std::size_t kUsualEntriesPerCall = 32;
+
+// Before a read inside run_immediately(). `in_order`: of a range.
+Status check_read(const ReadSet& reads, const WriteSet& writes, bool in_order) {
+  const bool is_quick = writes.backlog(in_order) <= kMaximumBacklog &&
+                        reads.moved_by(kUsualEntriesPerCall) <= kMaximumMoved;
+  return is_quick ? Status() : immediate::check_wait();
 }
 
-// Inside run_immediately(), before a write. A batch may have any number of them.
+// Before a write inside run_immediately(). A batch may have any number of them.
 Status check_write(const WriteSet& writes, std::size_t bytes) {
+  if (writes.moved_by(kUsualEntriesPerCall) > kMaximumMoved) ASHLAR_TRY(immediate::check_wait());
   ASHLAR_TRY(immediate::check_step(writes.size()));
   return immediate::check_copy(bytes);
 }
@@ -222,7 +230,7 @@ bool TransactionState::has_written(std::string_view key, const WriteSet::Write**
   };
   ASHLAR_TRY(usable());
   ASHLAR_TRY(check_stored_key(key));
-  ASHLAR_TRY(check_backlog(writes_, false));
+  ASHLAR_TRY(check_read(reads_, writes_, false));
   if (const WriteSet::Write* own = nullptr; has_written(key, &own)) {
     if (own != nullptr && plain != nullptr) ASHLAR_TRY(immediate::check_copy(own->value.size()));
     if (!rebasable_.empty()) note_own_read(key);
@@ -264,7 +272,7 @@ Status TransactionState::get_entry(std::string_view key, bool wants_plain, std::
 
 Status TransactionState::get_many(std::span<const std::string_view> keys, const VisitValue& visit) {
   ASHLAR_TRY(usable());
-  ASHLAR_TRY(check_backlog(writes_, false));
+  ASHLAR_TRY(check_read(reads_, writes_, false));
   std::vector<std::string_view> unwritten;
   std::vector<std::size_t> indexes;  // of those, among `keys`
   for (std::size_t i = 0; i < keys.size(); ++i) {
@@ -303,7 +311,7 @@ Status TransactionState::get_many(std::span<const std::string_view> keys, const 
 
 std::unique_ptr<Cursor> TransactionState::new_cursor(CursorBounds bounds) {
   Status status = usable();
-  if (status.ok()) status = check_backlog(writes_, true);
+  if (status.ok()) status = check_read(reads_, writes_, true);
   if (!status.ok()) return std::make_unique<FailedCursor>(std::move(status));
   const bool skips =
       std::exchange(bounds.skips_jobs, false) && crosses_job_keys(bounds.from, bounds.to);

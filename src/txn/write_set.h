@@ -52,6 +52,10 @@ class WriteSet {
     // Hashing a write takes an eighth of the time that ordering it does.
     return (slots_.size() < 2 * size() ? size() : size() - displaced_.size()) / 8;
   }
+  // How many writes may have to be moved if `added` more are made.
+  std::size_t moved_by(std::size_t added) const {
+    return size() + added > journal_.capacity() ? size() : 0;
+  }
 
   // What its keys take in a commit; ranges are left out.
   std::size_t commit_bytes() const {
