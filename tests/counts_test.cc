@@ -70,12 +70,12 @@ class CountedData {
       sim_.advance(500ms);
     } else if (choice < 385) {
       snapshots_.push_back(db_->snapshot());
-    } else if (choice < 394) {
+    } else if (choice < 391) {
       status = db_->flush();
-    } else if (choice < 397) {
+    } else if (choice < 393) {
       sim_.run_background();
-    } else if (choice < 398) {
-      status = db_->del_range(changed, end_of_prefix(changed.substr(0, changed.size() - 1)));
+    } else if (choice < 397) {
+      status = db_->del_range(changed, end_of_prefix(changed.substr(0, changed.find('1') + 4)));
     } else {
       if (random_.one_in(2)) snapshots_.clear();
       status = db_->compact();
