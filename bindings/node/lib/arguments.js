@@ -6,7 +6,11 @@ const { types } = require("node:util");
 
 const YEAR_MS = 365 * 86_400_000;
 
-const tagOf = (value) => Object.prototype.toString.call(value).slice("[object ".length, -1);
+function tagOf(value) {
+  const description = Object.prototype.toString.call(value);
+  return description === "[object Object]" ? "Object" : description.slice("[object ".length, -1);
+}
+
 const isKey = (value) => typeof value === "string" || types.isUint8Array(value);
 
 function failure(code, message, options) {

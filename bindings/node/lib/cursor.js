@@ -6,16 +6,20 @@ const native = require("./native");
 const { failure } = require("./arguments");
 const { textOrBuffer } = require("./encodings");
 const { scopeOf, submit } = require("./joining");
+const { paced } = require("./pacing");
 const { USES } = require("./query");
 
 // Format in native/reader.h.
 const SKIP = 0;
 const TEXT = 1;
 const BUFFER = 2;
+const ENDS_BYTES = 8;
 
 // Chunks start small, because many callers want only the first few entries.
 const FIRST_CHUNK_ENTRIES = 16;
 const MAXIMUM_CHUNK_ENTRIES = 1024;
+// With a limit of at most this, the caller wants all, and one chunk has them.
+const PAGE_ENTRIES = 100;
 
 // Creates a Buffer on existing memory, several times faster than subarray().
 const BufferView = Buffer[Symbol.species];
@@ -37,20 +41,29 @@ function formatOf(wanted, encoding) {
 
 // The keys or the values of a chunk.
 class Column {
-  constructor(format, data, ends, count) {
+  // `ends` has eight bytes for each entry, of which this column's four start at `field`.
+  constructor(format, data, ends, field) {
     this.format = format;
     this.data = data;
     this.memory = format === BUFFER ? data.buffer : undefined;
     this.offset = format === BUFFER ? data.byteOffset : 0;
     this.ends = ends;
+    this.field = field;
     // Transferring one entry's memory would empty the others.
-    if (this.memory && count > 1) markAsUntransferable(this.memory);
+    if (this.memory && ends.length > ENDS_BYTES) markAsUntransferable(this.memory);
+  }
+
+  #endOf(index) {
+    const { ends } = this;
+    const at = index * ENDS_BYTES + this.field;
+    return ends.charCodeAt(at) + (ends.charCodeAt(at + 1) << 8) + (ends.charCodeAt(at + 2) << 16) +
+      ends.charCodeAt(at + 3) * 2 ** 24;
   }
 
   at(index) {
     if (this.format === SKIP) return undefined;
-    const start = index === 0 ? 0 : this.ends[index - 1];
-    const end = this.ends[index];
+    const start = index === 0 ? 0 : this.#endOf(index - 1);
+    const end = this.#endOf(index);
     if (this.memory) return new BufferView(this.memory, this.offset + start, end - start);
     if (typeof this.data === "string") return this.data.substring(start, end);
     const text = this.data.toString("utf8", start, end);
@@ -58,6 +71,10 @@ class Column {
     return textOrBuffer(Buffer.from(this.data.subarray(start, end)));
   }
 }
+
+/** @type {(chunk: native.Chunk, keyFormat: number, valueFormat: number) => [Column, Column]} */
+const columnsOf = (chunk, keyFormat, valueFormat) =>
+  [new Column(keyFormat, chunk[1], chunk[0], 0), new Column(valueFormat, chunk[2], chunk[0], ENDS_BYTES / 2)];
 
 // Calls `abort` when the signal fires. Returns the function that stops listening.
 function watchSignal(signal, abort) {
@@ -74,6 +91,7 @@ function throwIfAborted(signal) {
 class Cursor {
   #handle;
   #query;
+  /** @type {any} */
   #bounds;
   #reverse;
   #signal;
@@ -88,19 +106,18 @@ class Cursor {
   #position = 0;
   #isLast = false;
 
-  // `options` are those of abstract-level's _iterator(), and the `transaction` that it reads in.
-  // With a `query`, it has no bounds.
-  constructor(source, options, query, synchronous = false) {
+  // `options` are those of abstract-level's _iterator(). With a `query`, it has no bounds.
+  constructor(source, options, transaction, query, synchronous = false) {
     this.#query = query;
-    this.#bounds = boundsOf(options);
+    this.#bounds = query ? undefined : boundsOf(options);
     this.#reverse = Boolean(options.reverse);
-    this.transaction = options.transaction;
+    this.transaction = transaction;
     this.#signal = options.signal;
     this.#keyFormat = formatOf(options.keys, options.keyEncoding);
     this.#valueFormat = formatOf(options.values, options.valueEncoding);
     this.#stopWatching = watchSignal(this.#signal, () => native.abort(this.#handle));
     this.#handle = query
-      ? native.openQuery(source, query, USES.rows)
+      ? query.passTo(native.openQuery, source, USES.rows)
       : native.openRange(source, this.#bounds.from, this.#bounds.to, this.#reverse, synchronous,
         Number.isInteger(options.limit) && options.limit >= 0);
   }
@@ -126,20 +143,25 @@ class Cursor {
     return [this.#keys.at(this.#position), this.#values.at(this.#position++)];
   }
 
+  // Undoes the last take.
+  putBack() {
+    this.#position--;
+  }
+
   // Reads about `wanted` entries, and at most `limit`.
   async read(wanted, limit) {
     const size = this.#nextSize(wanted, limit);
-    const read = () => native.read(this.#handle, size, this.#keyFormat, this.#valueFormat);
+    const read = () => native.read(this.#handle, size, this.#keyFormat, this.#valueFormat, size === limit);
     const { transaction } = this;
     const chunk = await (transaction ? scopeOf(transaction).track(submit(transaction, read))
-      : read());
+      : paced(read));
     throwIfAborted(this.#signal);
     this.#accept(chunk);
   }
 
   readSync(limit) {
     const size = this.#nextSize(1, limit);
-    this.#accept(native.readSync(this.#handle, size, this.#keyFormat, this.#valueFormat));
+    this.#accept(native.readSync(this.#handle, size, this.#keyFormat, this.#valueFormat, size === limit));
   }
 
   seek(target) {
@@ -162,6 +184,7 @@ class Cursor {
   release(synchronous) {
     this.#stopWatching();
     this.#keys = this.#values = undefined;
+    this.#position = this.#count;
     const released = native.releaseReader(this.#handle, synchronous);
     const isInOpenTransaction = this.transaction?.status === "open";
     return released && isInOpenTransaction ? scopeOf(this.transaction).track(released) : released;
@@ -169,21 +192,23 @@ class Cursor {
 
   #nextSize(wanted, limit) {
     // A transaction's commit depends on how far it has read, so it reads little ahead.
-    const ahead = this.transaction ? Math.floor(this.#entriesRead / 8) : this.#chunkEntries;
+    const isPage = this.#query?.limit > 0 && this.#query.limit <= PAGE_ENTRIES;
+    const ahead = this.transaction ? Math.floor(this.#entriesRead / 8)
+      : isPage ? PAGE_ENTRIES : this.#chunkEntries;
     const size = Math.min(Math.max(wanted, ahead), limit, Number.MAX_SAFE_INTEGER);
     this.#chunkEntries = Math.min(this.#chunkEntries * 4, MAXIMUM_CHUNK_ENTRIES);
     return size;
   }
 
-  #accept({ count, keys, values, ends, isLast, resumeToken }) {
-    this.#keys = new Column(this.#keyFormat, keys, ends, count);
-    this.#values = new Column(this.#valueFormat, values, ends.subarray(ends.length - count), count);
-    this.#count = count;
-    this.#entriesRead += count;
+  /** @param {native.Chunk} chunk */
+  #accept(chunk) {
+    [this.#keys, this.#values] = columnsOf(chunk, this.#keyFormat, this.#valueFormat);
+    this.#count = chunk[0].length / ENDS_BYTES;
+    this.#entriesRead += this.#count;
     this.#position = 0;
-    this.#isLast = isLast;
-    if (this.#query) this.#query.resumeToken = resumeToken;
+    this.#isLast = chunk[3] !== undefined;
+    if (this.#query) this.#query.resumeToken = chunk[3];
   }
 }
 
-module.exports = { BufferView, Cursor, boundsOf, throwIfAborted, watchSignal };
+module.exports = { BufferView, Cursor, boundsOf, columnsOf, formatOf, throwIfAborted, watchSignal };

@@ -3,6 +3,7 @@
 
 const fs = require("node:fs/promises");
 const path = require("node:path");
+const { setImmediate: nextTurn, setTimeout: sleep } = require("node:timers/promises");
 const native = require("./native");
 const { choice, failure, folder, invalid, milliseconds, onDisk, text, wholeNumber } =
   require("./arguments");
@@ -10,11 +11,10 @@ const { ChangeFeed } = require("./feed");
 const { kDatabase, outsideView, scopeOf } = require("./joining");
 const { Snapshot, kHandle, requireOpen, whenOpen } = require("./level");
 const { indexOptionsOf } = require("./query");
-const { Retries } = require("./retries");
 const { CONNECTION, ENTRY, OPEN, checkCallbackCount, checkCalls, checkConstructor, checkCount,
   checkOptions } = require("./signatures");
 const { Store, encodeKey, methodsOf } = require("./store");
-const { Transaction, kRun } = require("./transaction");
+const { Transaction, kBegin, kRun, settingsOf } = require("./transaction");
 
 // Compression in include/ashlar/options.h. The booleans are classic-level's.
 const COMPRESSIONS = { none: 0, lz4: 1, snappy: 2, zstd: 3, false: 0, true: 1 };
@@ -65,7 +65,6 @@ class AshlarLevel extends Store {
   static #METHODS = methodsOf(Store, AshlarLevel);
 
   #location;
-  #retries = new Retries();
 
   constructor(location, options) {
     const checked = folder(location, "the location");
@@ -121,8 +120,8 @@ class AshlarLevel extends Store {
 
   begin(options) {
     return whenOpen(this, async () => {
-      const transaction = new Transaction(this, options, -1, false);
-      await transaction.open();
+      const transaction = new Transaction(this, options);
+      await transaction[kBegin](this[kHandle]);
       return transaction;
     });
   }
@@ -131,12 +130,35 @@ class AshlarLevel extends Store {
     if (typeof body !== "function") throw invalid("the transaction's body must be a function");
     const retries = wholeNumber(options?.retries ?? DEFAULT_RETRIES, "retries");
     const parent = scopeOf(this)?.transaction;
-    const attempt = (conflicts, isLast) => whenOpen(this, () => {
-      if (parent) requireOpen(parent);
-      return new Transaction(this, options, conflicts, isLast, parent)[kRun](body);
-    });
-    // After a conflict, only the outermost body can run again.
-    return parent ? attempt() : this.#retries.run(attempt, retries);
+    if (parent) {
+      // After a conflict, only the outermost body can run again.
+      return whenOpen(this, () => {
+        requireOpen(parent);
+        return new Transaction(this, options, parent)[kRun](undefined, body);
+      });
+    }
+    return whenOpen(this, () => this.#attempt(body, options, retries));
+  }
+
+  // The library decides whether and when the body runs again.
+  async #attempt(body, options, retries) {
+    const attempts = native.createAttempts(this[kHandle], ...settingsOf(options), retries);
+    for (;;) {
+      let result;
+      let hasFailed = false;
+      try {
+        requireOpen(this);
+        result = await new Transaction(this, options)[kRun](attempts, body);
+      } catch (error) {
+        [result, hasFailed] = [error, true];
+      }
+      const microseconds = await native.judgeAttempt(attempts, hasFailed && result?.code === "ASHLAR_CONFLICT");
+      if (microseconds === undefined) {
+        if (hasFailed) throw result;
+        return result;
+      }
+      await (microseconds < 1000 ? nextTurn() : sleep(microseconds / 1000));
+    }
   }
 
   outside() {

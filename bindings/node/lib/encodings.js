@@ -15,6 +15,10 @@ const bufferOf = (view) => Buffer.from(view.buffer, view.byteOffset, view.byteLe
 // Bytes that are not UTF-8 stay bytes. abstract-level's suite requires that `utf8` accepts them.
 const textOrBuffer = (buffer) => (isUtf8(buffer) ? buffer.toString() : buffer);
 
+// Decodes what the addon gives: text if the bytes are UTF-8, and a Buffer otherwise.
+const decodeStored = (encoding, data) => encoding.decode(
+  encoding.format === "utf8" || typeof data !== "string" ? data : Buffer.from(data));
+
 // The text of a primitive, or of an object that defines its own, such as a URL.
 function textOf(data, encoding) {
   if (typeof data === "string") return text(data, "a key or value");
@@ -79,5 +83,5 @@ function registerCheckedEncodings(level) {
 }
 
 module.exports = {
-  FORMATS, registerCheckedEncodings, textOrBuffer, withCheckedEncodings, withoutAlias,
+  FORMATS, decodeStored, registerCheckedEncodings, textOrBuffer, withCheckedEncodings, withoutAlias,
 };

@@ -3,12 +3,17 @@
 
 const native = require("./native");
 const { failure, text, textOrBytes } = require("./arguments");
-const { throwIfAborted, watchSignal } = require("./cursor");
+const { columnsOf, formatOf, throwIfAborted, watchSignal } = require("./cursor");
 const { sourceOf, whenOpen } = require("./level");
+const { paced } = require("./pacing");
 const { READER_CALLS, checkCalls } = require("./signatures");
 
 // By Change::Kind in include/ashlar/changes.h.
 const TYPES = ["put", "del", "clear", "collection", "piece"];
+
+// A Buffer that shares no memory with its page.
+const bytesOf = (data) => Buffer.from(new Uint8Array(typeof data === "string" ? Buffer.from(data) : data).buffer);
+const owned = (data) => (typeof data === "string" ? data : bytesOf(data));
 
 class ChangeFeed {
   #db;
@@ -85,18 +90,27 @@ class ChangeFeed {
   }
 
   async *#generate() {
-    const [keys, values] = [this.#keyEncoding.format, this.#valueEncoding.format];
+    const keyFormat = formatOf(true, this.#keyEncoding.format);
+    const valueFormat = formatOf(true, this.#valueEncoding.format);
     try {
       await this.#opening;
       while (this.#mayContinue()) {
-        const page = await native.readFeed(this.#handle, keys === "utf8", values === "utf8");
-        for (const commit of page.commits) {
+        const [list, chunk, tokens, lastToken] =
+          await paced(() => native.readFeed(this.#handle, keyFormat, valueFormat));
+        const [keys, values] = columnsOf(chunk, keyFormat, valueFormat);
+        const numbers = JSON.parse(`[${list.slice(0, -1)}]`).values();
+        const next = () => numbers.next().value;
+        let entry = 0;
+        for (const token of tokens) {
           if (!this.#mayContinue()) return;
-          const changes = commit.changes.map((change) => this.#decode(change));
-          this.#token = commit.token;
-          yield { ...commit, time: new Date(commit.time), changes };
+          const commit = { sequence: next(), time: new Date(next()), token, more: next() === 1, changes: new Array(next()) };
+          for (let i = 0; i < commit.changes.length; i++, entry++) {
+            commit.changes[i] = this.#decode(keys.at(entry), values.at(entry), next(), next(), next(), next());
+          }
+          this.#token = token;
+          yield commit;
         }
-        this.#token = page.token;
+        this.#token = lastToken;
       }
     } catch (error) {
       if (this.#mayContinue()) throw error;
@@ -105,18 +119,17 @@ class ChangeFeed {
     }
   }
 
-  #decode({ kind, key, value, offset, size, expiresAt }) {
+  #decode(key, value, kind, offset, size, expiresAt) {
     const type = TYPES[kind];
     // A bound need not be a key that the encoding could have produced.
-    if (type === "clear") return { type, gte: key, ...(value.length > 0 && { lt: value }) };
+    if (type === "clear") return { type, gte: bytesOf(key), ...(value.length > 0 && { lt: bytesOf(value) }) };
     try {
-      return {
-        type,
-        key: this.#keyEncoding.decode(key),
-        ...(type === "put" && { value: this.#valueEncoding.decode(value) }),
-        ...(type === "piece" && { value, offset, size }),
-        ...(expiresAt > 0 && { expiresAt: new Date(expiresAt) }),
-      };
+      /** @type {any} */
+      const change = { type, key: this.#keyEncoding.decode(owned(key)) };
+      if (type === "put") change.value = this.#valueEncoding.decode(owned(value));
+      if (type === "piece") Object.assign(change, { value: bytesOf(value), offset, size });
+      if (expiresAt > 0) change.expiresAt = new Date(expiresAt);
+      return change;
     } catch (cause) {
       const message = `The change feed could not decode the entry ${JSON.stringify(String(key))}`;
       throw failure("LEVEL_DECODE_ERROR", message, { cause });

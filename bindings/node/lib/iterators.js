@@ -6,14 +6,59 @@ const { failure } = require("./arguments");
 const { Cursor } = require("./cursor");
 const { READER_CALLS, checkCalls, checkCount } = require("./signatures");
 
-function iteratorClass(Base, take) {
+const ENTRIES_PER_READ_OF_ALL = 1000;
+// The symbols under which abstract-level passes an iterator's encodings.
+const { keyEncoding: kKeyEncoding, valueEncoding: kValueEncoding } = /** @type {any} */ (AbstractIterator);
+
+function decodeEntry(entry, keyEncoding, valueEncoding) {
+  if (entry[0] !== undefined) entry[0] = keyEncoding.decode(entry[0]);
+  if (entry[1] !== undefined) entry[1] = valueEncoding.decode(entry[1]);
+  return entry;
+}
+
+function iteratorClass(Base, take, decode) {
   class Checked extends Base {
     #cursor;
+    #options;
+    // The entries that a `for await` has taken past abstract-level.
+    #bypassed = 0;
 
     constructor(db, options, cursor) {
       super(db, options);
       this.#cursor = cursor;
+      this.#options = options;
       cursor.transaction?.attachResource(this);
+    }
+
+    get count() {
+      return super.count + this.#bypassed;
+    }
+
+    // abstract-level's generator makes six promises for each entry. This makes one for an entry
+    // that is in the chunk, and leaves all other cases to that generator.
+    [Symbol.asyncIterator]() {
+      const generator = super[Symbol.asyncIterator]();
+      const resume = generator.next.bind(generator);
+      const cursor = this.#cursor;
+      const { signal, snapshot } = this.#options;
+      let [resumed, answered] = [0, 0];
+      generator.next = () => {
+        if (answered > 0 && answered === resumed && cursor.available > 0 && !signal?.aborted && !snapshot) {
+          try {
+            const value = decode(take(cursor), this[kKeyEncoding], this[kValueEncoding]);
+            this.#bypassed++;
+            return Promise.resolve({ value, done: false });
+          } catch {
+            cursor.putBack();
+          }
+        }
+        resumed++;
+        return resume().then((result) => {
+          answered++;
+          return result;
+        });
+      };
+      return generator;
     }
 
     next() {
@@ -24,16 +69,30 @@ function iteratorClass(Base, take) {
     // Not async, which saves a promise for each entry that is in the chunk.
     _next() {
       const cursor = this.#cursor;
-      if (cursor.mustRead) return cursor.read(1, this.limit - this.count).then(() => this._next());
+      if (this.#mustRead) return cursor.read(1, this.limit - this.count).then(() => this._next());
       return cursor.available > 0 ? take(cursor) : undefined;
     }
 
     async _nextv(size) {
       const cursor = this.#cursor;
-      if (cursor.mustRead) await cursor.read(size, this.limit - this.count);
+      if (this.#mustRead) await cursor.read(size, this.limit - this.count);
       const items = new Array(Math.min(size, cursor.available));
       for (let i = 0; i < items.length; i++) items[i] = take(cursor);
       return items;
+    }
+
+    async _all() {
+      const cursor = this.#cursor;
+      const items = [];
+      for (const left = this.limit - this.count; ;) {
+        while (cursor.available > 0) items.push(take(cursor));
+        if (!cursor.mustRead || items.length >= left) return items;
+        await cursor.read(ENTRIES_PER_READ_OF_ALL, left - items.length);
+      }
+    }
+
+    get #mustRead() {
+      return this.#cursor.mustRead && this.count < this.limit;
     }
 
     _seek(target) {
@@ -41,7 +100,8 @@ function iteratorClass(Base, take) {
     }
 
     async _close() {
-      await this.#cursor.release(false);
+      const released = this.#cursor.release(false);
+      if (released) await released;
       this.#cursor.transaction?.detachResource(this);
     }
   }
@@ -49,9 +109,11 @@ function iteratorClass(Base, take) {
   return Checked;
 }
 
-const EntryIterator = iteratorClass(AbstractIterator, (cursor) => cursor.takeEntry());
-const KeyIterator = iteratorClass(AbstractKeyIterator, (cursor) => cursor.takeKey());
-const ValueIterator = iteratorClass(AbstractValueIterator, (cursor) => cursor.takeValue());
+const EntryIterator = iteratorClass(AbstractIterator, (cursor) => cursor.takeEntry(), decodeEntry);
+const KeyIterator = iteratorClass(AbstractKeyIterator, (cursor) => cursor.takeKey(),
+  (key, keyEncoding) => keyEncoding.decode(key));
+const ValueIterator = iteratorClass(AbstractValueIterator, (cursor) => cursor.takeValue(),
+  (value, _, valueEncoding) => valueEncoding.decode(value));
 
 // A class, because a generator takes twice as long for each entry.
 class SyncIterator extends /** @type {any} */ (Iterator) {
@@ -73,7 +135,7 @@ class SyncIterator extends /** @type {any} */ (Iterator) {
       if (options[bound] !== undefined) encoded[bound] = keyEncoding.encode(options[bound]);
     }
     this.#db = db;
-    this.#cursor = new Cursor(source, encoded, undefined, true);
+    this.#cursor = new Cursor(source, encoded, options.transaction, undefined, true);
     this.#keyEncoding = keyEncoding;
     this.#valueEncoding = valueEncoding;
     const { limit } = options;
@@ -111,9 +173,7 @@ class SyncIterator extends /** @type {any} */ (Iterator) {
 
   #decode(entry) {
     try {
-      if (entry[0] !== undefined) entry[0] = this.#keyEncoding.decode(entry[0]);
-      if (entry[1] !== undefined) entry[1] = this.#valueEncoding.decode(entry[1]);
-      return entry;
+      return decodeEntry(entry, this.#keyEncoding, this.#valueEncoding);
     } catch (cause) {
       throw failure("LEVEL_DECODE_ERROR", "Iterator could not decode data", { cause });
     }

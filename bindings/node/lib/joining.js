@@ -3,6 +3,7 @@
 
 const { AsyncLocalStorage } = require("node:async_hooks");
 const { AbstractChainedBatch, AbstractLevel } = require("abstract-level");
+const { paced } = require("./pacing");
 
 // The database that a transaction or snapshot belongs to, or the database itself.
 const kDatabase = Symbol("database");
@@ -28,14 +29,14 @@ function scopeOf(level) {
 
 /**
  * Calls `action` when it is the turn of the caller's scope. A callback that has outlived its body
- * waits for the commit, with which it could otherwise conflict.
+ * waits for the commit, with which it could otherwise conflict. Returns what paced() does.
  * @type {(level: any, action: () => any) => any}
  */
 function submit(level, action) {
   const scope = scopeOf(level);
-  if (scope) return scope.submit(action);
+  if (scope) return scope.submit(() => paced(action));
   const ending = bodies.getStore()?.find((each) => each.database === level && each.ending)?.ending;
-  return ending ? ending.then(action) : action();
+  return ending ? ending.then(() => paced(action)) : paced(action);
 }
 
 /** @type {<T>(scope: object, body: () => T) => T} */

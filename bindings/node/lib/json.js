@@ -40,9 +40,11 @@ function patternOf({ flags, source, sticky }) {
  * @type {(object: object, name: string | number, use: Use) => void}
  */
 function requireVisibleMembers(object, name, use) {
-  const isEnumerable = (key) => Object.prototype.propertyIsEnumerable.call(object, key);
-  const symbol = use !== "document" && Object.getOwnPropertySymbols(object).find(isEnumerable);
-  if (symbol) throw refusal(use, name, `the key ${String(symbol)}`, "write $or, $gt and so on");
+  for (const key of use === "document" ? [] : Object.getOwnPropertySymbols(object)) {
+    if (!Object.prototype.propertyIsEnumerable.call(object, key)) continue;
+    throw refusal(use, name, `the key ${String(key)}`, "write $or, $gt and so on");
+  }
+  if (Object.getPrototypeOf(object) === Object.prototype) return;
   const isEmpty = Object.keys(object).length === 0;
   if (use === "document" && !isEmpty) return;
   const isHidden = ([key, member]) => key !== "__proto__" && (member.get ? isEmpty

@@ -8,7 +8,7 @@ const { failure, invalid, onDisk, ttlOf } = require("./arguments");
 const { BufferView, Cursor, boundsOf } = require("./cursor");
 const { FORMATS, withCheckedEncodings } = require("./encodings");
 const { EntryIterator, KeyIterator, ValueIterator } = require("./iterators");
-const { kDatabase, scopeOf, submit } = require("./joining");
+const { kDatabase, kScope, scopeOf, submit } = require("./joining");
 const { takingPrefixes } = require("./prefixes");
 const { Query } = require("./query");
 const { READER_CALLS, checkCalls } = require("./signatures");
@@ -138,7 +138,7 @@ class Level extends takingPrefixes(AbstractLevel) {
 
   #cursor(options, query) {
     const transaction = this[kDatabase] === this ? transactionOf(this, options) : this;
-    return new Cursor(sourceOf(this, options), { ...options, transaction }, query);
+    return new Cursor(sourceOf(this, options), options, transaction, query);
   }
 
   _iterator(options) {
@@ -161,7 +161,7 @@ class Level extends takingPrefixes(AbstractLevel) {
   #keyOf({ key, keyEncoding, sublevel }) {
     if (sublevel === undefined || sublevel === null) return key;
     const root = sublevel.db ?? sublevel;
-    if (root !== this && root !== this[kDatabase] && root !== transactionOf(this)) {
+    if (root !== this && root !== this[kDatabase] && (!root[kScope] || root[kScope] !== scopeOf(this))) {
       throw invalid("the sublevel belongs to another database or transaction");
     }
     return sublevel.prefixKey(key, keyEncoding, false);

@@ -9,6 +9,8 @@ const AGGREGATES = { $count: 0, $sum: 1, $avg: 2, $min: 3, $max: 4 };
 // Use in native/query_calls.cc.
 const USES = { rows: 0, result: 1, change: 2 };
 
+const isAbsent = (value) => value === undefined || value === null;
+
 function objectText(value, use) {
   if (typeof value === "string") return text(value, `the ${use}`);
   if (tagOf(value) === "Object") return toJson(value, use);
@@ -20,8 +22,9 @@ const updateText = (update) => objectText(update, "update");
 
 // Takes "age", "-age", { age: -1 }, or an array of those.
 function orderedFields(fields, name) {
-  return [fields ?? []].flat().flatMap(/** @returns {object} */ (field) => {
-    if (typeof field === "string") return { signed: field };
+  if (typeof fields === "string") return [fields];
+  return [fields ?? []].flat().flatMap(/** @returns {any} */ (field) => {
+    if (typeof field === "string") return field;
     if (tagOf(field) !== "Object") throw invalid(`${name} must name fields`);
     const signed = Object.keys(field).find((path) => /^-./.test(path));
     if (signed) throw invalid(`'${signed}' has two directions; give one, or write $['${signed}']`);
@@ -33,24 +36,37 @@ function orderedFields(fields, name) {
   });
 }
 
+// The options that most queries lack, or undefined. Reading an object is slow for the addon.
+function otherOptionsOf({ skip, fields, without, after, plan, collation, upsert, upsertKey }) {
+  if (isAbsent(skip ?? fields ?? without ?? after ?? plan ?? collation ?? upsert ?? upsertKey)) {
+    return undefined;
+  }
+  return {
+    skip: wholeNumber(skip ?? 0, "skip"),
+    fields: isAbsent(fields) ? undefined : texts(fields, "fields"),
+    without: texts(without, "without"),
+    after: text(after ?? "", "after"),
+    plan: text(plan ?? "", "plan"),
+    collation: text(collation ?? "", "collation"),
+    upsert: Boolean(upsert),
+    upsertKey: textOrBytes(upsertKey ?? "", "upsertKey"),
+  };
+}
+
 // A query as the addon reads it. A cursor leaves the resume token here when it ends.
 class Query {
-  constructor(prefix, filter, options) {
-    const given = options ?? {};
+  constructor(prefix, filter, options, limit = options?.limit ?? Infinity) {
     this.prefix = textOrBytes(prefix, "the prefix");
     this.filter = filterText(filter);
-    this.sort = orderedFields(given.sort, "sort");
-    const limit = given.limit ?? Infinity;
     this.limit = limit === Infinity || limit === -1 ? -1 : wholeNumber(limit, "limit");
-    this.skip = wholeNumber(given.skip ?? 0, "skip");
-    this.fields = (given.fields ?? null) === null ? undefined : texts(given.fields, "fields");
-    this.without = texts(given.without, "without");
-    this.after = text(given.after ?? "", "after");
-    this.plan = text(given.plan ?? "", "plan");
-    this.collation = text(given.collation ?? "", "collation");
-    this.upsert = Boolean(given.upsert);
-    this.upsertKey = textOrBytes(given.upsertKey ?? "", "upsertKey");
+    this.sort = isAbsent(options?.sort) ? undefined : orderedFields(options.sort, "sort");
+    this.others = options ? otherOptionsOf(options) : undefined;
     this.resumeToken = "";
+  }
+
+  // Calls native.openQuery() or native.findOne().
+  passTo(call, source, use) {
+    return call(source, this.prefix, this.filter, this.limit, this.sort, this.others, use);
   }
 }
 

@@ -11,6 +11,10 @@ const { failure, invalid } = require("./arguments");
 // For the calls that go on after a body has returned, and for a nested body that makes no call.
 const LONGEST_WAIT_MS = 10_000;
 
+// Node runs its ticks once no microtask is left. A test's fake timers may replace this later.
+const { nextTick } = process;
+const afterMicrotasks = () => new Promise((resolve) => nextTick(resolve));
+
 class Scope {
   /** Whether the body is running. */
   isInBody = false;
@@ -115,7 +119,9 @@ class Scope {
   // Waits for the calls that were not awaited, as in forEach(async …), and for those they lead to.
   async drain() {
     this.#drains++;
-    const deadline = performance.now() + LONGEST_WAIT_MS;
+    // A call that was answered at once has ended, but its caller may be about to make the next.
+    await afterMicrotasks();
+    const deadline = this.pending.size > 0 ? performance.now() + LONGEST_WAIT_MS : 0;
     while (this.pending.size > 0 && performance.now() < deadline) {
       await Promise.allSettled(this.pending);
       await nextTurn();

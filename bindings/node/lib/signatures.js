@@ -107,6 +107,8 @@ const ADVICE = {
   clear: "batch() deletes listed keys, and deleteWhere() takes a filter",
 };
 
+const isDataCall = (call) => Object.hasOwn(LEVEL_CALLS.read, call) || Object.hasOwn(LEVEL_CALLS.write, call);
+
 // The refusal of a constructor's option, which stands unless a postopen hook is added to read it.
 const kRefusal = Symbol("refusal");
 let isForwarded = false;
@@ -256,5 +258,5 @@ function checkCalls({ prototype }, calls = LEVEL_CALLS) {
 
 module.exports = {
   BATCH_CALLS, CONNECTION, ENTRY, OPEN, READER_CALLS, SUBLEVEL, checkCallbackCount, checkCalls,
-  checkConstructor, checkCount, checkOptions, forward,
+  checkConstructor, checkCount, checkOptions, forward, isDataCall,
 };

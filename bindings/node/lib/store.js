@@ -7,7 +7,7 @@ const native = require("./native");
 const { choice, durationOf, failure, instantOf, invalid, onDisk, text, textOrBytes, ttlOf } =
   require("./arguments");
 const { throwIfAborted, watchSignal } = require("./cursor");
-const { textOrBuffer } = require("./encodings");
+const { decodeStored } = require("./encodings");
 const { SyncIterator } = require("./iterators");
 const { parseJson } = require("./json");
 const { Level, requireOpen, sourceOf, transactionOf, whenOpen } = require("./level");
@@ -54,11 +54,10 @@ function encodeValue(level, value, options) {
   return level.valueEncoding(options?.valueEncoding).encode(value);
 }
 
+/** @type {PropertyDescriptor & ThisType<{ key: unknown, value: unknown }>} */
+const PAIR_ITERATOR = { value() { return [this.key, this.value].values(); } };
 // The result of findOne() and updateOne(). It can also be destructured as [key, value].
-function pairOf([key, value]) {
-  return Object.defineProperty({ key, value }, Symbol.iterator,
-    { value: () => [key, value].values() });
-}
+const pairOf = (key, value) => Object.defineProperty({ key, value }, Symbol.iterator, PAIR_ITERATOR);
 
 class Store extends Level {
   putSync(key, value, options) {
@@ -180,9 +179,19 @@ class Store extends Level {
   }
 
   async findOne(prefix, filter = "", options) {
-    const first = { ...options, limit: 1 };
-    const [entry] = await this.#documents(new Query(prefix, filter, first), first).all();
-    return entry && pairOf(entry);
+    const query = new Query(prefix, filter, options, 1);
+    if (options?.signal) { // which needs a reader to abort
+      const [entry] = await this.#documents(query, options).all();
+      return entry && pairOf(entry[0], entry[1]);
+    }
+    const keys = this.keyEncoding(options?.keyEncoding);
+    const values = this.valueEncoding(options?.valueEncoding ?? "json");
+    const found = await whenOpen(this, () => query.passTo(native.findOne, sourceOf(this, options)));
+    try {
+      return found && pairOf(decodeStored(keys, found[0]), decodeStored(values, found[1]));
+    } catch (cause) {
+      throw failure("LEVEL_DECODE_ERROR", "Could not decode the document", { cause });
+    }
   }
 
   async findPage(prefix, filter, options) {
@@ -225,10 +234,7 @@ class Store extends Level {
   async updateOne(prefix, filter, update, options) {
     const changed = await this.#change(prefix, filter, options,
       (reader) => native.updateOne(reader, updateText(update)));
-    if (changed === undefined) return undefined;
-    const keys = this.keyEncoding();
-    const key = keys.decode(keys.format === "utf8" ? textOrBuffer(changed.key) : changed.key);
-    return pairOf([key, parseJson(String(changed.value))]);
+    return changed && pairOf(decodeStored(this.keyEncoding(), changed[0]), parseJson(String(changed[1])));
   }
 
   deleteWhere(prefix, filter, options) {
@@ -274,7 +280,7 @@ class Store extends Level {
     return whenOpen(this, async () => {
       const query = new Query(prefix, filter, options);
       throwIfAborted(options?.signal);
-      const reader = native.openQuery(sourceOf(this, options), query, use);
+      const reader = query.passTo(native.openQuery, sourceOf(this, options), use);
       let stopWatching;
       try {
         stopWatching = watchSignal(options?.signal, () => native.abort(reader));

@@ -1,128 +1,118 @@
-// A transaction is an abstract-level database of its own, so encodings, iterators and sublevels
-// work in it. Closing it rolls it back. A nested one is a savepoint of its parent's native handle.
+// A transaction: its beginning, body, savepoints and end. Closing it rolls it back. A nested one is
+// a savepoint of its parent's native handle. Its other members are those of a TransactionLevel.
 "use strict";
 
 const native = require("./native");
 const { choice, invalid, milliseconds, onDisk, text } = require("./arguments");
 const { kDatabase, kScope, runInside, scopeOf } = require("./joining");
 const { kHandle, requireOpen, whenOpen } = require("./level");
+const { paced } = require("./pacing");
 const { Scope } = require("./scope");
-const { checkCalls } = require("./signatures");
-const { Store, methodsOf } = require("./store");
+const { checkCalls, isDataCall } = require("./signatures");
+const { TransactionLevel } = require("./transaction_level");
 
+const kBegin = Symbol("begin");
 const kRun = Symbol("run");
+const ISOLATIONS = { serializable: true, snapshot: false };
 let nestedTransactions = 0;
 
-class Transaction extends Store {
-  static #METHODS = methodsOf(Store, Transaction);
+/** @type {(options: any) => [boolean, boolean, boolean | undefined, number]} For the addon. */
+const settingsOf = (options) => [
+  choice(options?.isolation ?? "serializable", "isolation", ISOLATIONS), Boolean(options?.readOnly),
+  onDisk(options), milliseconds(options?.timeout ?? 0, "timeout")];
 
+class Transaction {
   /** @type {Transaction | undefined} */
   #parent;
-  /** @type {[boolean, boolean, boolean | undefined, number, number, boolean]} */
+  /** @type {ReturnType<typeof settingsOf>} */
   #settings;
-  #mayQueue;
+  /** @type {any} */
+  #level;
+  #status = "opening";
+  #opening;
+  #closing;
   // Of a nested transaction's savepoint. The names of its own savepoints start with it.
   #name = "";
-  // By savepoint: the number of events before it.
-  #eventCounts = new Map();
+  /** @type {Map<string, number> | undefined} By savepoint: the number of events before it. */
+  #eventCounts;
   #commits = false;
   #committing;
 
-  // `conflicts` is -1 for begin().
-  constructor(db, options, conflicts, isLast, parent) {
-    const isSerializable = choice(options?.isolation ?? "serializable", "isolation",
-      { serializable: true, snapshot: false });
-    if (parent && options?.isolation === "serializable" && !parent.#settings[0]) {
-      throw invalid("a serializable transaction cannot be nested in one with snapshot isolation");
-    }
-    const isReadOnly = Boolean(options?.readOnly);
-    const timeout = milliseconds(options?.timeout ?? 0, "timeout");
-    const settings = [isSerializable, isReadOnly, onDisk(options), timeout, conflicts, isLast];
-    const { permanence } = db.supports;
-    super({ implicitSnapshots: false, permanence, additionalMethods: Transaction.#METHODS },
-      { keyEncoding: db.keyEncoding(), valueEncoding: db.valueEncoding() });
-    this.#parent = parent;
-    this.#settings = parent ? parent.#settings.with(2, settings[2]) : settings;
-    this.#mayQueue = parent ? parent.#mayQueue : conflicts >= 0 && !isLast;
-    if (parent) this.#name = `\0${nestedTransactions++}\0`;
+  constructor(db, options, parent) {
+    const settings = this.#settings = settingsOf(options);
     this[kDatabase] = db;
-    this[kScope] = new Scope(this, db, parent?.[kScope], isReadOnly, timeout);
-  }
-
-  async _open() {
-    // An ended transaction cannot be reopened.
-    if (this[kHandle] !== undefined) requireOpen(this);
-    const handle = this.#parent?.[kHandle] ??
-      native.begin(this[kDatabase][kHandle], ...this.#settings);
-    (this.#parent ?? this[kDatabase]).attachResource(this);
-    this[kHandle] = typeof handle === "number" ? handle : await handle;
-  }
-
-  // Must not throw: abstract-level would then take the transaction to be open again.
-  async _close() {
-    const [scope, parent] = [this[kScope], this.#parent];
-    // The database may close during a commit.
-    if (this.#commits && !scope.failure && scope.pending.size > 0) await scope.drain();
-    const commits = this.#commits && !scope.failure;
-    try {
-      if (!parent) await native.end(this[kHandle], commits);
-      else if (!commits && !scope.isReadOnly) await native.rollbackTo(this[kHandle], this.#name);
-    } catch (error) {
-      scope.failure = error;
-      // The parent has writes that should have been undone.
-      if (parent) parent[kScope].failure ??= error;
+    this[kHandle] = 0;
+    if (parent) {
+      if (options?.isolation === "serializable" && !parent.#settings[0]) {
+        throw invalid("a serializable transaction cannot be nested in one with snapshot isolation");
+      }
+      settings[0] = parent.#settings[0];
+      this.#parent = parent;
+      this.#name = `\0${nestedTransactions++}\0`;
     }
-    (parent ?? this[kDatabase]).detachResource(this);
-    if (parent && commits) scope.events.splice(0).forEach((emit) => parent[kScope].events.push(emit));
-    scope.end();
+    this[kScope] = new Scope(this, db, parent?.[kScope], settings[1], settings[3]);
+  }
+
+  get status() {
+    return this.#status;
+  }
+
+  // `source` is the handle of the database, or of the attempts of transaction().
+  [kBegin](source) {
+    (this.#parent ?? this[kDatabase]).attachResource(this);
+    return (this.#opening = this.#open(source));
   }
 
   // Runs the body and commits, or rolls back if it throws.
-  async [kRun](body) {
+  async [kRun](source, body) {
     const scope = this[kScope];
-    await this.open();
-    scope.isInBody = true;
     try {
+      await this[kBegin](source);
+      scope.isInBody = true;
       if (this.#parent && !scope.isReadOnly) {
         await native.savepoint(this[kHandle], this.#name, this.#settings[2]);
       }
       const result = await runInside(scope, () => body(this));
-      if (!scope.isEndedByCaller && scope.pending.size > 0) await scope.drain();
-      // Closing the database also ends the transaction, and then commit() must fail.
-      await (scope.isEndedByCaller ? this.#committing?.catch(() => {}) : this.commit());
+      if (!scope.isEndedByCaller) await scope.drain();
+      // Closing the database also ends the transaction, and then the commit must fail.
+      await (scope.isEndedByCaller ? this.#committing?.catch(() => {}) : this.#commitOnce());
       return result;
     } catch (error) {
       // The other branches of a Promise.all() must not go on outside the transaction.
       await scope.drain();
       scope.isInBody = false;
-      if (error?.code !== "ASHLAR_CONFLICT") await this.#checkQueuedWrites();
       throw error;
     } finally {
-      await this.close();
+      if (this.#status !== "closed") await this.#closeOnce();
       scope.isInBody = false;
     }
+  }
+
+  async open() {
+    requireOpen(this);
+  }
+
+  close() {
+    return this.#closeOnce();
   }
 
   async commit() {
     if (scopeOf(this) !== this[kScope]) {
       throw invalid("a nested transaction cannot commit the one around it");
     }
-    requireOpen(this);
-    this[kScope].isEndedByCaller = true;
-    return (this.#committing ??= this.#commit());
+    return this.#commitOnce();
   }
 
   rollback() {
     this[kScope].isEndedByCaller = true;
-    if (this.#committing) return this.#committing.catch(() => {});
-    return this.#mayQueue ? this.#checkQueuedWrites().finally(() => this.close()) : this.close();
+    return this.#committing?.catch(() => {}) ?? this.#closeOnce();
   }
 
   savepoint(name) {
     const { transaction, events } = scopeOf(this);
     return whenOpen(this, async () => {
       await native.savepoint(this[kHandle], transaction.#name + text(name, "the name"));
-      transaction.#eventCounts.set(name, events.length);
+      (transaction.#eventCounts ??= new Map()).set(name, events.length);
     });
   }
 
@@ -130,32 +120,90 @@ class Transaction extends Store {
     const { transaction, events } = scopeOf(this);
     return whenOpen(this, async () => {
       await native.rollbackTo(this[kHandle], transaction.#name + text(name, "the name"));
-      events.splice(transaction.#eventCounts.get(name));
+      events.splice(transaction.#eventCounts?.get(name));
     });
+  }
+
+  async #open(source) {
+    const level = this.#level = TransactionLevel.lendTo(this[kScope]);
+    const handle = this.#parent?.[kHandle] ?? paced(() => native.begin(source, ...this.#settings));
+    this[kHandle] = typeof handle === "number" ? handle : await handle;
+    if (level.status !== "open") await level.open();
+    this.#status = "open";
+  }
+
+  #commitOnce() {
+    requireOpen(this);
+    this[kScope].isEndedByCaller = true;
+    return (this.#committing ??= this.#commit());
   }
 
   async #commit() {
     const scope = this[kScope];
     this.#commits = true;
     if (scope.pending.size > 0 && !scope.failure) await scope.drain();
-    await (scope.ending = this.close());
+    await (scope.ending = this.#closeOnce());
     scope.ending = undefined;
     if (scope.failure) throw scope.failure;
     for (const emit of scope.events.splice(0)) emit();
   }
 
-  // A body's error or rollback may follow from a queued write that has failed. That is a conflict,
-  // also for the transactions around it.
-  async #checkQueuedWrites() {
+  #closeOnce() {
+    return (this.#closing ??= this.#close());
+  }
+
+  // It never rejects, but leaves the error in the scope.
+  async #close() {
+    const [scope, parent] = [this[kScope], this.#parent];
+    if (this.#status === "opening") await this.#opening.catch(() => {});
+    this.#status = "closing";
+    if (TransactionLevel.takeBack(this.#level)) this.#level = undefined;
+    else await this.#level.close().catch((error) => (scope.failure ??= error));
+    // The database may close during a commit.
+    if (this.#commits && !scope.failure && scope.pending.size > 0) await scope.drain();
+    const commits = this.#commits && !scope.failure;
     try {
-      if (this.#mayQueue && this.status === "open") await native.confirmWrites(this[kHandle]);
+      if (!parent) await paced(() => native.end(this[kHandle], commits));
+      else if (!commits && !scope.isReadOnly) await native.rollbackTo(this[kHandle], this.#name);
     } catch (error) {
-      if (error?.code !== "ASHLAR_CONFLICT") return;
-      for (let outer = this[kScope].parent; outer; outer = outer.parent) outer.failure ??= error;
-      throw error;
+      scope.failure = error;
+      // The parent has writes that should have been undone.
+      if (parent) parent[kScope].failure ??= error;
     }
+    this.#status = "closed";
+    (parent ?? this[kDatabase]).detachResource(this);
+    if (parent && commits) scope.events.splice(0).forEach((emit) => parent[kScope].events.push(emit));
+    scope.end();
+  }
+
+  // Any use but a read or write may leave something in the level.
+  #levelFor(isReadOrWrite) {
+    this.#level ??= TransactionLevel.closedFor(this[kScope]);
+    if (!isReadOrWrite) this.#level.isReusable = false;
+    return this.#level;
+  }
+
+  static {
+    checkCalls(this);
+    const { prototype } = this;
+    for (let from = TransactionLevel.prototype; from !== Object.prototype; from = Object.getPrototypeOf(from)) {
+      for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(from))) {
+        if (typeof value !== "function" || Object.hasOwn(prototype, name)) continue;
+        const isReadOrWrite = isDataCall(name);
+        /** @this {Transaction} */
+        function forwarded(...args) {
+          const level = this.#levelFor(isReadOrWrite);
+          const result = value.apply(level, args);
+          return result === level ? this : result;
+        }
+        Object.defineProperty(prototype, name, { value: forwarded, writable: true, configurable: true });
+      }
+    }
+    for (const name of ["hooks", "supports"]) {
+      Object.defineProperty(prototype, name, { get() { return this.#levelFor(false)[name]; } });
+    }
+    Object.setPrototypeOf(prototype, TransactionLevel.prototype);
   }
 }
-checkCalls(Transaction);
 
-module.exports = { Transaction, kRun };
+module.exports = { Transaction, kBegin, kRun, settingsOf };

@@ -81,8 +81,8 @@ napi_value load(napi_env env, napi_value exports) {
   [[maybe_unused]] static const int registered = std::atexit(close_databases_at_exit);
   instances = new Instance{{}, {}, instances};
   check(napi_add_env_cleanup_hook(env, unload, instances));
-  for (const auto group :
-       {database_exports(), feed_exports(), key_exports(), key_part_exports(), query_exports()}) {
+  for (const auto group : {database_exports(), feed_exports(), key_exports(), key_part_exports(),
+                           query_exports(), transaction_exports()}) {
     for (const auto& [name, function] : group) {
       instances->exports.push_back({&instances->addon, function});
       napi_value value = nullptr;

@@ -8,13 +8,16 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
+#include "ashlar/immediate.h"
 #include "js.h"
 #include "reader.h"
 #include "source.h"
@@ -43,8 +46,16 @@ struct Addon {
   std::unordered_map<Handle, Source> sources;
   std::unordered_map<Handle, std::shared_ptr<Reader>> readers;
   std::unordered_map<Handle, Feed> feeds;
-  std::string value;  // reused by synchronous gets
+  std::string value;                   // reused by synchronous gets
+  bool allows_immediate_calls = true;  // see lib/pacing.js
 };
+
+// The result of a call that was answered on the JavaScript thread, or nothing.
+using Answer = std::optional<napi_value>;
+
+// Whether work changes something. If not, it runs again after any refusal, since its result may be
+// incomplete. Otherwise it makes one call of the library, whose success counts.
+enum class Effect : unsigned char { kNone, kSome };
 
 // One call from JavaScript. Its first argument is the handle of a source, reader or feed.
 struct Call {
@@ -68,6 +79,43 @@ struct Call {
     return object;
   }
 
+  // Runs work(source) on this thread, unless a pending call must come first or the library refuses.
+  // It throws the work's other failures.
+  template <typename Function>
+  Answer try_now(const Source& source, Effect effect, Function&& work) const {
+    Refusals& refusals = source.store->refusals;
+    if (!addon.allows_immediate_calls || !source.is_idle() || refusals.skips_call()) return {};
+    Reply reply;
+    Status status;
+    const bool is_answered =
+        run_immediately([&] { status = status_of_call([&] { reply = work(source); }); }) ||
+        (effect == Effect::kSome && status.ok());
+    refusals.note(!is_answered);
+    if (!is_answered) return {};
+    require(std::move(status));
+    return reply ? reply(js) : nullptr;
+  }
+
+  // These run work(source), and return its result if that is possible at once, or else a promise.
+  // Work that is not short, because it has many keys, always goes to a thread.
+  template <typename Function>
+  napi_value read(QueueId queue, Function work, bool is_short = true) const {
+    const Source& from = source();
+    if (const Answer answer = is_short ? try_now(from, Effect::kNone, work) : Answer())
+      return *answer;
+    const Source fixed = from.for_one_read();
+    return fixed.submit_read(queue, std::bind_front(std::move(work), fixed));
+  }
+  template <typename Function>
+  napi_value write(Function work, bool is_short = true) const {
+    const Source& to = source();
+    to.has_written = true;
+    if (const Answer answer =
+            to.transaction && is_short ? try_now(to, Effect::kSome, work) : Answer())
+      return *answer;
+    return to.submit(kWriteQueue, std::bind_front(std::move(work), to));
+  }
+
   Addon& addon;
   Js js;
   std::array<napi_value, 7> arguments;
@@ -83,6 +131,7 @@ std::span<const Export> feed_exports();
 std::span<const Export> key_exports();
 std::span<const Export> key_part_exports();
 std::span<const Export> query_exports();
+std::span<const Export> transaction_exports();
 
 inline Reply boolean_reply(bool value) {
   return [value](Js js) { return js.boolean(value); };

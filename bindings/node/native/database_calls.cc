@@ -1,4 +1,4 @@
-// Exported functions for opening and closing, snapshots, transactions and maintenance.
+// Exported functions for opening and closing, snapshots and maintenance.
 #include <chrono>
 #include <utility>
 
@@ -15,6 +15,12 @@ napi_value create_store(const Call& call) {
   std::erase_if(call.addon.stores, [](const auto& weak) { return weak.expired(); });
   call.addon.stores.push_back(store);
   return call.js.count(call.addon.add(Source{std::move(store)}));
+}
+
+// (whether calls may be answered on this thread)
+napi_value allow_immediate_calls(const Call& call) {
+  call.addon.allows_immediate_calls = call[0].boolean();
+  return nullptr;
 }
 
 // (path)
@@ -105,69 +111,6 @@ napi_value release_snapshot(const Call& call) {
   });
 }
 
-// (conflicts) -> microseconds
-napi_value pause_after(const Call& call) {
-  return call.js.count(Database::pause_after(static_cast<int>(call[0].integer())).count());
-}
-
-// (database, serializable, readOnly, onDisk, ageLimit, conflicts, isLast) -> handle, or a promise
-// of it
-napi_value begin_transaction(const Call& call) {
-  const TransactionOptions options{
-      .isolation = call[1].boolean() ? Isolation::kSerializable : Isolation::kSnapshot,
-      .read_only = call[2].boolean(),
-      .durability = durability_of(call[3]),
-      .age_limit = std::chrono::milliseconds(call[4].integer())};
-  const auto conflicts = static_cast<int>(call[5].integer());
-  const bool is_last = call[6].boolean();
-  Source source = call.source();
-  const bool may_wait = source.store->is_connected || conflicts > 0;
-  source.transaction = std::make_shared<Transaction>(
-      may_wait ? Transaction(nullptr)
-               : source.database().begin_attempt(conflicts, is_last, options));
-  const Handle handle = call.addon.add(std::move(source));
-  Source& added = call.addon.sources[handle];
-  added.transaction_queue = conflicts > 0 ? kRetryQueues + handle : handle;
-  if (!may_wait) return call.js.count(handle);
-  return added.submit(kSlowQueue, [added, conflicts, is_last, options, handle] {
-    *added.transaction = added.database().begin_attempt(conflicts, is_last, options);
-    return count_reply(handle);
-  });
-}
-
-// (transaction, commit)
-napi_value end_transaction(const Call& call) {
-  const Source source = call.take(call.addon.sources);
-  if (call[1].boolean()) {
-    return source.submit(kSlowQueue, [source, reads = source.store->scheduler->pending_reads()] {
-      for (const auto& read : reads) read.wait();
-      if (source.needs_disk) source.transaction->require_durability(Durability::kDisk);
-      return status_reply(source.transaction->commit());
-    });
-  }
-  return source.submit(kSlowQueue, [source] {
-    source.transaction->rollback();
-    return Reply();
-  });
-}
-
-// (transaction)
-napi_value confirm_writes(const Call& call) {
-  const Source& source = call.source();
-  return source.submit(kSlowQueue,
-                       [source] { return status_reply(source.transaction->confirm_writes()); });
-}
-
-// (transaction, name, onDisk)
-template <Status (Transaction::*Function)(std::string_view)>
-napi_value call_with_savepoint(const Call& call) {
-  const Source& source = call.source();
-  source.take_durability(call[2]);
-  return source.submit(kSlowQueue, [source, name = call[1].bytes()] {
-    return status_reply((*source.transaction.*Function)(name));
-  });
-}
-
 // (database)
 template <Status (Database::*Function)(), QueueId Queue>
 napi_value maintain(const Call& call) {
@@ -242,6 +185,7 @@ napi_value read_statistics(const Call& call) {
 
 std::span<const Export> database_exports() {
   static constexpr Export kExports[] = {
+      {"allowImmediateCalls", allow_immediate_calls},
       {"checkFolderPath", check_path},
       {"create", create_store},
       {"open", open_store},
@@ -250,12 +194,6 @@ std::span<const Export> database_exports() {
       {"close", close_store},
       {"snapshot", take_snapshot},
       {"releaseSnapshot", release_snapshot},
-      {"pauseAfter", pause_after},
-      {"begin", begin_transaction},
-      {"end", end_transaction},
-      {"savepoint", call_with_savepoint<&Transaction::savepoint>},
-      {"confirmWrites", confirm_writes},
-      {"rollbackTo", call_with_savepoint<&Transaction::rollback_to>},
       {"sync", maintain<&Database::sync, kWriteQueue>},
       {"flush", maintain<&Database::flush, kSlowQueue>},
       {"compact", maintain<&Database::compact, kSlowQueue>},

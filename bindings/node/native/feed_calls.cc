@@ -50,42 +50,41 @@ std::vector<ChangeSet> next_commits(ChangeFeed& feed) {
   return commits;
 }
 
-struct ChangeFormat {
-  napi_value to_js(Js js, const Change& change) const {
-    const bool is_range = change.kind == Change::Kind::kDeleteRange;
-    const std::string_view key = change.key;
-    return js.object(
-        {{"kind", js.count(static_cast<uint64_t>(change.kind))},
-         {"key",
-          is_range ? js.buffer(key) : js.value(key == kStoredEmptyKey ? "" : key, text_keys)},
-         {"value", js.value(change.value, text_values && change.kind == Change::Kind::kSet)},
-         {"offset", js.count(change.offset)},
-         {"size", js.count(change.size)},
-         {"expiresAt", js.count(change.expires_at_ms)}});
+// Commits in few JavaScript values, which cost much less than an object for each change.
+struct FeedPage {
+  void add(ChangeSet commit) {
+    add_numbers(
+        {commit.sequence, commit.timestamp_us / 1000, commit.has_more, commit.changes.size()});
+    tokens.push_back(std::move(commit.token));
+    for (const Change& change : commit.changes) {
+      const bool is_empty_key =
+          change.kind != Change::Kind::kDeleteRange && change.key == kStoredEmptyKey;
+      entries.add(is_empty_key ? std::string_view() : change.key, change.value);
+      add_numbers(
+          {std::to_underlying(change.kind), change.offset, change.size, change.expires_at_ms});
+    }
+  }
+  void add_numbers(std::initializer_list<uint64_t> more) {
+    for (const uint64_t number : more) numbers.append(std::to_string(number)).push_back(',');
   }
 
-  napi_value to_js(Js js, const ChangeSet& commit) const {
-    const auto convert = [&](const Change& change) { return to_js(js, change); };
-    return js.object({{"sequence", js.count(commit.sequence)},
-                      {"time", js.count(commit.timestamp_us / 1000)},
-                      {"token", js.text(commit.token)},
-                      {"more", js.boolean(commit.has_more)},
-                      {"changes", js.array(commit.changes, convert)}});
-  }
-
-  bool text_keys;
-  bool text_values;
+  Chunk entries;
+  std::string numbers{};  // four of each commit, and then four of each of its changes
+  std::vector<std::string> tokens{};
 };
 
-// (feed, keysAsText, valuesAsText) -> {commits, token}
+// (feed, key format, value format) -> [numbers, chunk, the commits' tokens, the feed's token]
 napi_value read_feed(const Call& call) {
   const Feed& feed = call.find(call.addon.feeds);
-  const ChangeFormat format{call[1].boolean(), call[2].boolean()};
-  return feed.store->scheduler->submit(kWaitingQueue, [feed, format]() -> Reply {
-    std::vector<ChangeSet> page = next_commits(*feed.changes);
-    return [commits = std::move(page), token = feed.changes->token(), format](Js js) {
-      const auto convert = [&](const ChangeSet& commit) { return format.to_js(js, commit); };
-      return js.object({{"commits", js.array(commits, convert)}, {"token", js.text(token)}});
+  const Chunk empty{{static_cast<Format>(call[1].integer())},
+                    {static_cast<Format>(call[2].integer())}};
+  return feed.store->scheduler->submit(kWaitingQueue, [feed, empty]() -> Reply {
+    FeedPage page{empty};
+    for (ChangeSet& commit : next_commits(*feed.changes)) page.add(std::move(commit));
+    return [page = std::move(page), token = feed.changes->token()](Js js) {
+      const auto text = [&](const std::string& each) { return js.text(each); };
+      return js.tuple(
+          {text(page.numbers), page.entries.to_js(js), js.array(page.tokens, text), text(token)});
     };
   });
 }

@@ -1,6 +1,5 @@
 #include "js.h"
 
-#include <algorithm>
 #include <exception>
 #include <new>
 
@@ -82,6 +81,10 @@ bool is_ascii(std::string_view bytes) {
 
 bool Value::is_undefined() const {
   return result_of<napi_valuetype>(napi_typeof, env_, value_) == napi_undefined;
+}
+
+bool Value::is_string() const {
+  return result_of<napi_valuetype>(napi_typeof, env_, value_) == napi_string;
 }
 
 bool Value::boolean() const {
@@ -194,14 +197,6 @@ napi_value Js::value(std::string_view bytes, bool as_text) const {
   napi_value result = text(bytes);
   // Decoding replaces what is not UTF-8, so such bytes do not come back from the string.
   return is_ascii(bytes) || Bytes(Value(env, result)).view() == bytes ? result : buffer(bytes);
-}
-
-napi_value Js::uint32_array(std::span<const uint32_t> numbers) const {
-  void* data = nullptr;
-  auto* memory = result_of<napi_value>(napi_create_arraybuffer, env, numbers.size_bytes(), &data);
-  std::copy(numbers.begin(), numbers.end(), static_cast<uint32_t*>(data));
-  return result_of<napi_value>(napi_create_typedarray, env, napi_uint32_array, numbers.size(),
-                               memory, std::size_t{0});
 }
 
 napi_value Js::object(std::initializer_list<std::pair<const char*, napi_value>> members) const {

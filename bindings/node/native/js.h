@@ -8,6 +8,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <initializer_list>
 #include <span>
 #include <string>
@@ -46,6 +47,16 @@ void check(napi_status status);
 // Describes the exception that is being handled.
 Status current_failure();
 
+template <typename Function>
+Status status_of_call(Function function) {
+  try {
+    function();
+    return {};
+  } catch (...) {
+    return current_failure();
+  }
+}
+
 bool is_ascii(std::string_view bytes);
 
 // A JavaScript value, valid until the current callback returns.
@@ -54,6 +65,7 @@ class Value {
   Value(napi_env env, napi_value value) : env_(env), value_(value) {}
 
   bool is_undefined() const;
+  bool is_string() const;
   bool boolean() const;
   int64_t integer() const;
   int64_t bigint() const;
@@ -99,7 +111,10 @@ struct Js {
   napi_value buffer(std::string_view bytes) const;
   // A Buffer also with `as_text`, if the bytes are not UTF-8.
   napi_value value(std::string_view bytes, bool as_text) const;
-  napi_value uint32_array(std::span<const uint32_t> numbers) const;
+  // An array, which costs less than an object.
+  napi_value tuple(std::initializer_list<napi_value> elements) const {
+    return array(elements, std::identity());
+  }
   napi_value object(std::initializer_list<std::pair<const char*, napi_value>> members) const;
   // An Error whose `code` names the status.
   napi_value error(const Status& status) const;

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <limits>
 #include <optional>
+#include <ranges>
 #include <utility>
 
 #include "addon.h"
@@ -18,6 +19,8 @@ constexpr std::size_t kMaximumReusedValueBytes = std::size_t{1} << 20;
 // An upper bound on what a write takes in a commit besides its key and value.
 constexpr std::size_t kWriteOverheadBytes = 32;
 constexpr std::size_t kDeletionsPerCommit = 4096;
+// A call with more keys would keep the JavaScript thread for too long.
+constexpr std::size_t kMaximumImmediateKeys = 256;
 
 std::vector<std::string> engine_keys(const Value& keys) {
   std::vector<std::string> result;
@@ -43,14 +46,17 @@ napi_value get_in_round(const Source& source, const std::string& key, bool as_te
 
 // (source, key, asText)
 napi_value get_value(const Call& call) {
-  const Source source = call.source().for_one_read();
+  const std::string key = engine_key(call[1]);
   const bool as_text = call[2].boolean();
-  if (source.is_connection()) return get_in_round(source, engine_key(call[1]), as_text);
-  return source.submit_read(kGetQueue, [source, key = engine_key(call[1]), as_text]() -> Reply {
+  const auto get = [key, as_text](const Source& source) -> Reply {
     std::string value;
     if (!source.get(key, &value)) return {};
     return [value = std::move(value), as_text](Js js) { return js.value(value, as_text); };
-  });
+  };
+  const Source& source = call.source();
+  if (!source.is_connection()) return call.read(kGetQueue, get);
+  const Answer answer = call.try_now(source, Effect::kNone, get);
+  return answer ? *answer : get_in_round(source, key, as_text);
 }
 
 // Runs a synchronous get of (source, key), and returns what `convert` makes of the value.
@@ -84,19 +90,19 @@ napi_value get_bytes_now(const Call& call) {
 
 // (source, keys, asText)
 napi_value get_values(const Call& call) {
-  const Source source = call.source().for_one_read();
-  const bool as_text = call[2].boolean();
-  return source.submit_read(kSlowQueue, [source, keys = engine_keys(call[1]), as_text]() -> Reply {
-    const std::vector<std::string_view> views(keys.begin(), keys.end());
+  std::vector<std::string> keys = engine_keys(call[1]);
+  const bool is_short = keys.size() <= kMaximumImmediateKeys;
+  auto get = [keys = std::move(keys), as_text = call[2].boolean()](const Source& source) -> Reply {
     auto values =
-        require(source.transaction ? source.transaction->get_many(views)
-                                   : source.database().get_many(views, source.read_options()));
+        require(source.transaction ? source.transaction->get_many(keys)
+                                   : source.database().get_many(keys, source.read_options()));
     return [values = std::move(values), as_text](Js js) {
       return js.array(values, [&](const std::optional<std::string>& value) {
         return value ? js.value(*value, as_text) : js.undefined();
       });
     };
-  });
+  };
+  return call.read(kSlowQueue, std::move(get), is_short);
 }
 
 std::vector<bool> which_exist(const Source& source, const std::vector<std::string>& keys) {
@@ -122,19 +128,20 @@ std::vector<bool> which_exist(const Source& source, const std::vector<std::strin
 
 // (source, keys)
 napi_value have_keys(const Call& call) {
-  const Source source = call.source().for_one_read();
-  return source.submit_read(kGetQueue, [source, keys = engine_keys(call[1])]() -> Reply {
+  std::vector<std::string> keys = engine_keys(call[1]);
+  const bool is_short = keys.size() <= kMaximumImmediateKeys;
+  auto check_all = [keys = std::move(keys)](const Source& source) -> Reply {
     return [answers = which_exist(source, keys)](Js js) {
       return js.array(answers, [&](bool has) { return js.boolean(has); });
     };
-  });
+  };
+  return call.read(kGetQueue, std::move(check_all), is_short);
 }
 
 // (source, key, asText) -> {type, elements}, or undefined without the key
 napi_value get_collection(const Call& call) {
-  const Source source = call.source().for_one_read();
   const bool as_text = call[2].boolean();
-  return source.submit_read(kSlowQueue, [source, key = engine_key(call[1]), as_text]() -> Reply {
+  return call.read(kSlowQueue, [key = engine_key(call[1]), as_text](const Source& source) -> Reply {
     auto result = source.transaction ? source.transaction->get_collection(key)
                                      : source.database().get_collection(key, source.read_options());
     if (!found(result.status())) return {};
@@ -163,12 +170,14 @@ void add_write(const Value& key, const Value& value, const Value& ttl, Write* wr
   write->batch.set(engine_key(key_bytes.view()), value_bytes.view(), milliseconds(ttl.integer()));
 }
 
-napi_value submit_write(const Source& source, Write write, const Value& on_disk) {
-  write.durability = source.take_durability(on_disk);
+napi_value submit_write(const Call& call, Write write, std::size_t keys) {
+  const Source& source = call.source();
+  write.durability = source.take_durability(call[1]);
   if (source.transaction) {
-    return source.submit(kWriteQueue, [source, batch = std::move(write.batch)] {
-      return status_reply(source.transaction->write(batch));
-    });
+    auto buffer = [batch = std::move(write.batch)](const Source& to) {
+      return status_reply(to.transaction->write(batch));
+    };
+    return call.write(std::move(buffer), keys <= kMaximumImmediateKeys);
   }
   write.database = &source.database();
   return source.store->scheduler->submit(std::move(write));
@@ -176,18 +185,17 @@ napi_value submit_write(const Source& source, Write write, const Value& on_disk)
 
 // (source, onDisk, key, value, ttl)
 napi_value write_one(const Call& call) {
-  const Source& source = call.source();
   // A batch takes its keys literally.
   if (call[4].is_undefined() && may_be_pattern(Bytes(call[2]).view())) {
-    const WriteOptions options{.durability = source.take_durability(call[1])};
-    return source.submit(kWriteQueue, [source, options, key = engine_key(call[2])] {
+    const WriteOptions options{.durability = call.source().take_durability(call[1])};
+    return call.write([options, key = engine_key(call[2])](const Source& source) {
       return status_reply(source.transaction ? source.transaction->del(key)
                                              : source.database().del(key, options));
     });
   }
   Write write;
   add_write(call[2], call[3], call[4], &write);
-  return submit_write(source, std::move(write), call[1]);
+  return submit_write(call, std::move(write), 1);
 }
 
 // (source, onDisk, [key, value, ttl, key, value, ttl, ...])
@@ -197,13 +205,14 @@ napi_value write_many(const Call& call) {
   for (std::size_t i = 0; i + 2 < items.size(); i += 3) {
     add_write(items[i], items[i + 1], items[i + 2], &write);
   }
-  return submit_write(call.source(), std::move(write), call[1]);
+  return submit_write(call, std::move(write), items.size() / 3);
 }
 
 // (source, onDisk, key, value, ttl)
 napi_value write_now(const Call& call) {
   const Source& source = call.source();
   source.require_idle();
+  source.has_written = true;
   if (!source.transaction) source.store->scheduler->finish_reads();
   const Bytes key_bytes(call[2]);
   const std::string_view key = engine_key(key_bytes.view());
@@ -226,21 +235,20 @@ void delete_each_key(Reader& reader, uint64_t limit, std::optional<Durability> d
         reader.read(std::min<uint64_t>(limit, kDeletionsPerCommit), Format::kBuffer, Format::kSkip);
     Batch batch;
     std::size_t start = 0;
-    for (const uint32_t end : chunk.keys.ends) {
+    for (const uint32_t end : chunk.ends | std::views::stride(2)) {
       batch.del(engine_key(std::string_view(chunk.keys.bytes).substr(start, end - start)));
       start = end;
     }
     if (!batch.empty()) require(reader.source().write(batch, durability));
-    limit = chunk.is_last ? 0 : limit - chunk.count;
+    limit = chunk.is_last ? 0 : limit - chunk.count();
   }
 }
 
 // (source, onDisk, from, to, reverse, limit); a limit of -1 means none.
 napi_value clear_range(const Call& call) {
-  const Source& source = call.source();
-  return source.submit(kWriteQueue, [source, durability = source.take_durability(call[1]),
-                                     bounds = Bounds::of(call[2], call[3]),
-                                     reverse = call[4].boolean(), limit = call[5].integer()] {
+  auto clear = [durability = call.source().take_durability(call[1]),
+                bounds = Bounds::of(call[2], call[3]), reverse = call[4].boolean(),
+                limit = call[5].integer()](const Source& source) {
     if (bounds.is_pattern())
       require(source.visit([&](auto& in) { return in.keys(bounds.from).status(); }));
     if (limit < 0 && !source.snapshot) {
@@ -253,21 +261,22 @@ napi_value clear_range(const Call& call) {
     Reader reader(source, bounds, reverse);
     delete_each_key(reader, static_cast<uint64_t>(limit), durability);
     return Reply();
-  });
+  };
+  // It may take several writes, so it could not start again after a refusal.
+  return call.write(std::move(clear), false);
 }
 
 // (source, onDisk, key, delta, ttl) -> BigInt
 napi_value increment_value(const Call& call) {
-  const Source& source = call.source();
-  const WriteOptions options{source.take_durability(call[1]), milliseconds(call[4].integer())};
-  return source.submit(
-      kWriteQueue,
-      [source, options, key = engine_key(call[2]), delta = call[3].bigint()]() -> Reply {
-        const int64_t sum =
-            require(source.transaction ? source.transaction->increment(key, delta, options.ttl)
-                                       : source.database().increment(key, delta, options));
-        return [sum](Js js) { return js.bigint(sum); };
-      });
+  const WriteOptions options{call.source().take_durability(call[1]),
+                             milliseconds(call[4].integer())};
+  return call.write([options, key = engine_key(call[2]),
+                     delta = call[3].bigint()](const Source& source) -> Reply {
+    const int64_t sum =
+        require(source.transaction ? source.transaction->increment(key, delta, options.ttl)
+                                   : source.database().increment(key, delta, options));
+    return [sum](Js js) { return js.bigint(sum); };
+  });
 }
 
 // (source, onDisk, key, expected, desired, ttl) -> whether it has written; undefined is an absent
@@ -276,10 +285,10 @@ napi_value compare_and_set(const Call& call) {
   const auto optional = [](const Value& value) {
     return value.is_undefined() ? std::nullopt : std::optional(value.bytes());
   };
-  const Source& source = call.source();
-  const WriteOptions options{source.take_durability(call[1]), milliseconds(call[5].integer())};
-  return source.submit(kWriteQueue, [source, options, key = engine_key(call[2]),
-                                     expected = optional(call[3]), desired = optional(call[4])] {
+  const WriteOptions options{call.source().take_durability(call[1]),
+                             milliseconds(call[5].integer())};
+  return call.write([options, key = engine_key(call[2]), expected = optional(call[3]),
+                     desired = optional(call[4])](const Source& source) {
     return boolean_reply(
         require(source.transaction
                     ? source.transaction->compare_and_set(key, expected, desired, options.ttl)
@@ -289,8 +298,8 @@ napi_value compare_and_set(const Call& call) {
 
 // (source, key, path) -> JSON, or undefined
 napi_value get_path(const Call& call) {
-  const Source source = call.source().for_one_read();
-  return source.submit_read(kGetQueue, [source, key = engine_key(call[1]), path = call[2].bytes()] {
+  return call.read(kGetQueue, [key = engine_key(call[1]),
+                               path = call[2].bytes()](const Source& source) {
     auto json = source.transaction ? source.transaction->get_path(key, path)
                                    : source.database().get_path(key, path, source.read_options());
     return found(json.status()) ? text_reply(*std::move(json)) : Reply();
@@ -299,11 +308,11 @@ napi_value get_path(const Call& call) {
 
 // (source, onDisk, key, update, upsert, ttl) -> whether there was a document to change
 napi_value update_document(const Call& call) {
-  const Source& source = call.source();
-  const WriteOptions options{source.take_durability(call[1]), milliseconds(call[5].integer())};
+  const WriteOptions options{call.source().take_durability(call[1]),
+                             milliseconds(call[5].integer())};
   Update update;
   update.operators(call[3].bytes()).upsert(call[4].boolean());
-  return source.submit(kWriteQueue, [source, options, key = engine_key(call[2]), update] {
+  return call.write([options, key = engine_key(call[2]), update](const Source& source) {
     return boolean_reply(found(source.transaction
                                    ? source.transaction->update(key, update, options.ttl)
                                    : source.database().update(key, update, options)));
@@ -312,8 +321,7 @@ napi_value update_document(const Call& call) {
 
 // (source, key) -> milliseconds, Infinity without an expiry, or undefined without the key
 napi_value read_ttl(const Call& call) {
-  const Source source = call.source().for_one_read();
-  return source.submit_read(kGetQueue, [source, key = engine_key(call[1])]() -> Reply {
+  return call.read(kGetQueue, [key = engine_key(call[1])](const Source& source) -> Reply {
     const auto result = source.transaction ? source.transaction->ttl(key)
                                            : source.database().ttl(key, source.read_options());
     if (!found(result.status())) return {};
@@ -334,10 +342,9 @@ napi_value expire_key(const Call& call) {
   if (given >= std::chrono::duration_cast<milliseconds>(Clock::duration::max()) - start) {
     require(Status::invalid_argument("the expiry time is after the year 2262"));
   }
-  const Source& source = call.source();
-  const WriteOptions options{.durability = source.take_durability(call[1])};
-  return source.submit(kWriteQueue, [source, options, key = engine_key(call[2]),
-                                     at = Clock::time_point(start + given)] {
+  const WriteOptions options{.durability = call.source().take_durability(call[1])};
+  return call.write([options, key = engine_key(call[2]),
+                     at = Clock::time_point(start + given)](const Source& source) {
     return boolean_reply(found(source.transaction ? source.transaction->expire(key, at)
                                                   : source.database().expire(key, at, options)));
   });
@@ -345,9 +352,8 @@ napi_value expire_key(const Call& call) {
 
 // (source, onDisk, key) -> whether the key exists
 napi_value persist_key(const Call& call) {
-  const Source& source = call.source();
-  const WriteOptions options{.durability = source.take_durability(call[1])};
-  return source.submit(kWriteQueue, [source, options, key = engine_key(call[2])] {
+  const WriteOptions options{.durability = call.source().take_durability(call[1])};
+  return call.write([options, key = engine_key(call[2])](const Source& source) {
     return boolean_reply(found(source.transaction ? source.transaction->persist(key)
                                                   : source.database().persist(key, options)));
   });

@@ -8,12 +8,12 @@
 namespace ashlar::node {
 namespace {
 
-// A connection's snapshot is taken in the background, before any later write of this handle.
+// A snapshot that must wait is taken in the background, before any later write of this handle.
 napi_value add_reader(const Call& call, const std::shared_ptr<Reader>& reader,
                       bool is_synchronous) {
   if (is_synchronous) {
     reader->pin();
-  } else if (call.source().is_connection()) {
+  } else if (reader->pins_late()) {
     call.source().submit_read(kGetQueue, [reader] {
       reader->pin();
       return Reply();
@@ -36,8 +36,8 @@ enum class Use : unsigned char { kRows, kResult, kChange };
 std::vector<IndexField> fields_of(const Value& list) {
   std::vector<IndexField> fields;
   for (const Value& field : list.elements()) {
-    if (field["path"].is_undefined()) {
-      fields.push_back(signed_field(field["signed"].bytes()));
+    if (field.is_string()) {
+      fields.push_back(signed_field(field.bytes()));
     } else {
       fields.emplace_back(field["path"].bytes()).descending = field["descending"].boolean();
     }
@@ -45,13 +45,15 @@ std::vector<IndexField> fields_of(const Value& list) {
   return fields;
 }
 
-// (source, query, Use) -> handle
-napi_value open_query(const Call& call) {
-  const Value given = call[1];
-  Query query{given["prefix"].bytes(), given["filter"].bytes(), {}};
+// The arguments (source, prefix, filter, limit, sort, other options). The last two may be
+// undefined.
+Query query_of(const Call& call) {
+  Query query{call[1].bytes(), call[2].bytes(), {}};
   QueryOptions& options = query.options;
-  options.sort = fields_of(given["sort"]);
-  options.limit = static_cast<uint64_t>(given["limit"].integer());
+  options.limit = static_cast<uint64_t>(call[3].integer());
+  if (!call[4].is_undefined()) options.sort = fields_of(call[4]);
+  const Value given = call[5];
+  if (given.is_undefined()) return query;
   options.skip = static_cast<uint64_t>(given["skip"].integer());
   if (!given["fields"].is_undefined()) options.fields = given["fields"].byte_strings();
   options.without = given["without"].byte_strings();
@@ -60,30 +62,61 @@ napi_value open_query(const Call& call) {
   options.collation = given["collation"].bytes();
   options.upsert = given["upsert"].boolean();
   options.upsert_key = given["upsertKey"].bytes();
-  const auto use = static_cast<Use>(call[2].integer());
-  const auto reader = std::make_shared<Reader>(call.source(), std::move(query), use == Use::kRows);
-  return use == Use::kChange ? call.js.count(call.addon.add(reader))
-                             : add_reader(call, reader, false);
+  return query;
 }
 
-// The read that (reader, limit, key format, value format) asks for.
+// (source, ...query, Use) -> handle
+napi_value open_query(const Call& call) {
+  const auto use = static_cast<Use>(call[6].integer());
+  const auto reader = std::make_shared<Reader>(call.source(), query_of(call), use == Use::kRows);
+  if (use != Use::kChange) return add_reader(call, reader, false);
+  call.source().has_written = true;
+  return call.js.count(call.addon.add(reader));
+}
+
+// Replies with [key, value], each as text if it is UTF-8, or with undefined for kNotFound.
+Reply document_reply(Result<Document> result) {
+  if (!found(result.status())) return {};
+  return [document = *std::move(result)](Js js) {
+    const std::string_view key = document.key;
+    return js.tuple(
+        {js.value(key == kStoredEmptyKey ? "" : key, true), js.value(document.value, true)});
+  };
+}
+
+// (source, ...query)
+napi_value find_first(const Call& call) {
+  return call.read(kSlowQueue, [query = query_of(call)](const Source& source) mutable {
+    query.options.snapshot = source.snapshot.get();
+    return document_reply(source.visit(
+        [&](auto& target) { return target.find_one(query.prefix, query.filter, query.options); }));
+  });
+}
+
+// The read that (reader, limit, key format, value format, isFinal) asks for.
 auto chunk_read(const Call& call) {
   return [reader = call.reader(), limit = static_cast<std::size_t>(call[1].integer()),
           keys = static_cast<Format>(call[2].integer()),
-          values = static_cast<Format>(call[3].integer())] {
-    return reader->read(limit, keys, values);
+          values = static_cast<Format>(call[3].integer()),
+          is_final = call[4].boolean()]() -> Reply {
+    return [chunk = reader->read(limit, keys, values, is_final)](Js js) { return chunk.to_js(js); };
   };
 }
 
 napi_value read_chunk(const Call& call) {
-  return call.reader()->source().submit(kSlowQueue, [read = chunk_read(call)]() -> Reply {
-    return [chunk = read()](Js js) { return chunk.to_js(js); };
-  });
+  Reader& reader = *call.reader();
+  const auto read = chunk_read(call);
+  if (reader.is_at_start()) {
+    const auto work = [&](const Source&) { return read(); };
+    if (const Answer answer = call.try_now(reader.source(), Effect::kNone, work)) return *answer;
+    reader.rewind();
+  }
+  return reader.source().submit(kSlowQueue, read);
 }
 
 napi_value read_chunk_now(const Call& call) {
   call.reader()->source().require_idle();
-  return chunk_read(call)().to_js(call.js);
+  return chunk_read(call)()(call.js);
 }
 
 // (reader, from, to)
@@ -113,15 +146,22 @@ napi_value release_reader(const Call& call) {
 template <typename Function>
 napi_value run_query(const Call& call, QueueId queue, Function function) {
   const std::shared_ptr<Reader>& reader = call.reader();
-  return reader->source().submit(queue, [reader, queue, function = std::move(function)] {
+  const bool writes = queue == kWriteQueue;
+  const auto work = [reader, writes, function = std::move(function)] {
     const auto run = [&] {
       Query query = reader->query();
       // A write applies to the newest state.
-      if (queue == kWriteQueue) query.options.snapshot = nullptr;
+      if (writes) query.options.snapshot = nullptr;
       return reader->source().visit([&](auto& target) { return function(target, query); });
     };
-    return queue == kWriteQueue ? run() : reader->at_snapshot(run);
-  });
+    return writes ? run() : reader->at_snapshot(run);
+  };
+  if (!reader->pins_late() && (!writes || reader->source().transaction)) {
+    const Answer answer = call.try_now(reader->source(), writes ? Effect::kSome : Effect::kNone,
+                                       [&](const Source&) { return work(); });
+    if (answer) return *answer;
+  }
+  return reader->source().submit(queue, work);
 }
 
 Reply json_array_reply(const JsonRange& range) {
@@ -186,18 +226,11 @@ napi_value update_documents(const Call& call) {
   });
 }
 
-// (reader, update) -> {key, value} as Buffers, or undefined
+// (reader, update)
 napi_value update_first(const Call& call) {
-  return run_query(
-      call, kWriteQueue, [update = call[1].bytes()](auto& target, const Query& query) -> Reply {
-        auto changed = target.update_one(query.prefix, query.filter, update, query.options);
-        if (!found(changed.status())) return {};
-        return [document = *std::move(changed)](Js js) {
-          return js.object({{"key", js.buffer(document.key == kStoredEmptyKey ? std::string_view()
-                                                                              : document.key)},
-                            {"value", js.buffer(document.value)}});
-        };
-      });
+  return run_query(call, kWriteQueue, [update = call[1].bytes()](auto& target, const Query& query) {
+    return document_reply(target.update_one(query.prefix, query.filter, update, query.options));
+  });
 }
 
 // ()
@@ -261,8 +294,7 @@ napi_value list_batch_jobs(const Call& call) {
 
 // (source, prefix)
 napi_value count_keys(const Call& call) {
-  const Source source = call.source().for_one_read();
-  return source.submit_read(kSlowQueue, [source, prefix = call[1].bytes()] {
+  return call.read(kSlowQueue, [prefix = call[1].bytes()](const Source& source) {
     return count_reply(require(source.transaction
                                    ? source.transaction->count(prefix)
                                    : source.database().count(prefix, source.read_options())));
@@ -329,6 +361,7 @@ std::span<const Export> query_exports() {
   static constexpr Export kExports[] = {
       {"openRange", open_range},
       {"openQuery", open_query},
+      {"findOne", find_first},
       {"read", read_chunk},
       {"readSync", read_chunk_now},
       {"seek", seek_reader},

@@ -1,6 +1,9 @@
 #include "reader.h"
 
+#include <bit>
 #include <utility>
+
+#include "ashlar/immediate.h"
 
 namespace ashlar::node {
 namespace {
@@ -9,37 +12,32 @@ namespace {
 // chunk's memory, so this also bounds what one retained entry keeps alive.
 constexpr std::size_t kChunkBytes = std::size_t{64} << 10;
 
+// A query for so few rows has larger chunks, so that one of them usually holds all.
 constexpr uint64_t kRowsOfOnePage = 100;
-
-void add_entry(std::string_view key, std::string_view value, Chunk* chunk) {
-  chunk->keys.add(key);
-  chunk->values.add(value);
-  ++chunk->count;
-}
+constexpr std::size_t kPageBytes = std::size_t{512} << 10;
 
 }  // namespace
 
-void Column::add(std::string_view item) {
-  if (format == Format::kSkip) return;
-  bytes.append(item);
-  ends.push_back(static_cast<uint32_t>(bytes.size()));
-}
-
 napi_value Column::to_js(Js js) const {
+  if (format == Format::kSkip) return js.undefined();
   const bool as_string =
-      format == Format::kText && bytes.size() <= 2 * kChunkBytes && is_ascii(bytes);
+      format == Format::kText && bytes.size() <= 2 * kPageBytes && is_ascii(bytes);
   return as_string ? js.ascii(bytes) : js.buffer(bytes);
 }
 
+void Chunk::add(std::string_view key, std::string_view value) {
+  for (const auto& [column, item] : {std::pair(&keys, key), std::pair(&values, value)}) {
+    if (column->format != Format::kSkip) column->bytes.append(item);
+    ends.push_back(static_cast<uint32_t>(column->bytes.size()));
+  }
+}
+
 napi_value Chunk::to_js(Js js) const {
-  std::vector<uint32_t> ends = keys.ends;
-  ends.insert(ends.end(), values.ends.begin(), values.ends.end());
-  return js.object({{"count", js.count(count)},
-                    {"keys", keys.to_js(js)},
-                    {"values", values.to_js(js)},
-                    {"ends", js.uint32_array(ends)},
-                    {"isLast", js.boolean(is_last)},
-                    {"resumeToken", js.text(resume_token)}});
+  static_assert(std::endian::native == std::endian::little);
+  napi_value positions =
+      js.ascii({reinterpret_cast<const char*>(ends.data()), std::span(ends).size_bytes()});
+  if (!is_last) return js.tuple({positions, keys.to_js(js), values.to_js(js)});
+  return js.tuple({positions, keys.to_js(js), values.to_js(js), js.text(resume_token)});
 }
 
 Reader::Reader(const Source& source, Bounds bounds, bool reverse, bool has_limit)
@@ -57,9 +55,16 @@ Reader::Reader(const Source& source, Query query, bool reads_rows)
   query_.options.progress = [this](uint64_t) { return !aborted_; };
 }
 
+bool Reader::try_snapshot() {
+  Source fixed;
+  if (!run_immediately([&] { fixed = source_.for_reader(); }) || !fixed.snapshot) return false;
+  source_.snapshot = std::move(fixed.snapshot);
+  return true;
+}
+
 void Reader::take_snapshot() {
-  was_just_opened_ = is_one_page_;
-  if (is_one_page_) return open();
+  was_just_opened_ = is_one_page_ && pins_late_;
+  if (was_just_opened_) return open();
   close();
   source_.snapshot = Source{source_.store}.for_reader().snapshot;
   query_.options.snapshot = source_.snapshot.get();
@@ -79,6 +84,11 @@ void Reader::release() {
 
 void Reader::seek(Bounds bounds) {
   bounds_ = std::move(bounds);
+  must_open_ = true;
+}
+
+void Reader::rewind() {
+  close();
   must_open_ = true;
 }
 
@@ -116,20 +126,22 @@ void Reader::open() {
 
 void Reader::add_empty_key(Chunk* chunk) {
   if (!source_.transaction || source_.get(kStoredEmptyKey, &value_of_empty_key_))
-    add_entry("", value_of_empty_key_, chunk);
+    chunk->add("", value_of_empty_key_);
   empty_key_is_due_ = false;
 }
 
-Chunk Reader::read(std::size_t limit, Format keys, Format values) {
-  return at_snapshot([&] { return read_pinned(limit, keys, values); });
+Chunk Reader::read(std::size_t limit, Format keys, Format values, bool is_final) {
+  Chunk chunk = at_snapshot([&] { return read_pinned(limit, keys, values); });
+  if (is_final && chunk.count() >= limit) close();  // which spares release() a thread
+  return chunk;
 }
 
 Chunk Reader::read_pinned(std::size_t limit, Format keys, Format values) {
   if (!std::exchange(was_just_opened_, false) && (must_open_ || may_pin_)) open();
   Chunk chunk{{keys}, {values}};
   const auto is_full = [&] {
-    return chunk.count >= limit ||
-           chunk.keys.bytes.size() + chunk.values.bytes.size() >= kChunkBytes;
+    return chunk.count() >= limit || chunk.keys.bytes.size() + chunk.values.bytes.size() >=
+                                         (is_one_page_ ? kPageBytes : kChunkBytes);
   };
   if (empty_key_is_due_ && !reverse_) add_empty_key(&chunk);
   const EntryRange& range = documents_ ? *documents_ : entries_;
@@ -140,15 +152,15 @@ Chunk Reader::read_pinned(std::size_t limit, Format keys, Format values) {
     if (is_full()) return chunk;
     const auto [key, value] = *position;
     if (key != kStoredEmptyKey) {
-      add_entry(key, value, &chunk);
+      chunk.add(key, value);
     } else if (is_query_) {
-      add_entry("", value, &chunk);
+      chunk.add("", value);
     }
     is_on_taken_row_ = steps_late && is_full();
     if (is_on_taken_row_) return chunk;
   }
   // The entries before an error are delivered first.
-  if (!range.status().ok() && chunk.count > 0) return chunk;
+  if (!range.status().ok() && chunk.count() > 0) return chunk;
   require(range.status());
   if (empty_key_is_due_ && is_full()) return chunk;
   if (empty_key_is_due_) add_empty_key(&chunk);

@@ -22,21 +22,23 @@ enum class Format : unsigned char { kSkip, kText, kBuffer };
 
 // The keys or the values of a chunk, concatenated.
 struct Column {
-  void add(std::string_view item);
   // Short ASCII text becomes one string, which JavaScript slices without decoding.
   napi_value to_js(Js js) const;
 
   Format format;
   std::string bytes{};
-  std::vector<uint32_t> ends{};
 };
 
 struct Chunk {
+  void add(std::string_view key, std::string_view value);
+  std::size_t count() const { return ends.size() / 2; }
+  // [ends, keys, values], followed by the resume token if it is the last chunk. The ends are a
+  // string of their bytes, which costs much less than a typed array.
   napi_value to_js(Js js) const;
 
   Column keys;
   Column values;
-  std::size_t count = 0;
+  std::vector<uint32_t> ends{};  // of each key and its value
   bool is_last = false;
   std::string resume_token{};  // in the last chunk of a query
 };
@@ -47,7 +49,7 @@ struct Query {
   QueryOptions options;
 };
 
-// A connection's reader takes its snapshot only in pin(), which waits for another process. A query
+// If its snapshot would have to wait for another process, a reader takes it only in pin(). A query
 // for one page needs none, and gets its rows there instead.
 //
 // Threads: one at a time, except for abort() and pin().
@@ -62,8 +64,15 @@ class Reader {
   const Query& query() const { return query_; }
   // Whether release() may take time.
   bool needs_release() const {
-    return (source_.store->is_connected && !source_.transaction) || has_cursor_;
+    return (source_.store->is_connected && !source_.transaction && !has_own_snapshot_) ||
+           has_cursor_;
   }
+  // Whether its moment is fixed only by pin().
+  bool pins_late() const { return pins_late_; }
+  // Whether the next read may be tried under run_immediately(). A refusal ends the cursor, so only
+  // a read that opens it can be repeated, after rewind().
+  bool is_at_start() const { return !pins_late_ && must_open_ && !has_cursor_; }
+  void rewind();
 
   void pin();
   // Returns read() at the snapshot. If that snapshot has ended with the folder's holder before it
@@ -86,8 +95,9 @@ class Reader {
     }
   }
 
-  // Returns at most `limit` entries, and at least one unless it is the last chunk.
-  Chunk read(std::size_t limit, Format keys, Format values);
+  // Returns at most `limit` entries, and at least one unless it is the last chunk. With `is_final`,
+  // the caller wants none beyond that limit.
+  Chunk read(std::size_t limit, Format keys, Format values, bool is_final = false);
   // The next read starts again within these bounds, at the same snapshot.
   void seek(Bounds bounds);
   // Makes a running query end with kAborted.
@@ -99,6 +109,7 @@ class Reader {
   std::unique_ptr<BatchJob> job;
 
  private:
+  bool try_snapshot();
   void take_snapshot();
   Chunk read_pinned(std::size_t limit, Format keys, Format values);
   void close();
@@ -107,8 +118,10 @@ class Reader {
 
   Source source_;  // outlives the ranges
   bool may_pin_ = source_.is_connection();
+  const bool has_own_snapshot_ = may_pin_ && try_snapshot();
+  const bool pins_late_ = may_pin_ && !has_own_snapshot_;
   std::mutex pinning_;
-  bool is_pinned_ = !may_pin_;  // under that mutex
+  bool is_pinned_ = !pins_late_;  // under that mutex
   Bounds bounds_;
   Query query_;
   bool is_query_ = false;

@@ -19,16 +19,6 @@ constexpr std::size_t kMaximumSharedCommitBytes = std::size_t{1} << 20;
 // Writes that share a commit share its timeout.
 constexpr std::chrono::milliseconds kMaximumSharedCommitAge{100};
 
-template <typename Function>
-Status status_of_call(Function function) {
-  try {
-    function();
-    return {};
-  } catch (...) {
-    return current_failure();
-  }
-}
-
 void append_writes(const Batch& from, Batch* to) {
   from.for_each_write([&](const Batch::Write& write) {
     if (write.operation == Batch::Operation::kSet) {
@@ -93,6 +83,8 @@ void Scheduler::abandon() {
     job.tasks.clear();
     job.earlier_reads.clear();
   }
+  completions_.reset();
+  jobs_.remove_if([](const Job& job) { return job.handle == nullptr; });
 }
 
 napi_value Scheduler::enqueue(QueueId queue, Task task) {
@@ -142,18 +134,13 @@ void Scheduler::complete(napi_env /*env*/, napi_status /*status*/, void* job) {
   static_cast<void>(status_of_call([&] { scheduler->finish(own); }));
 }
 
-// The thread-safe function is never called. It keeps the event loop alive, and its finalizer runs
-// on the JavaScript thread once the job's thread has released it.
-void Scheduler::start_thread(Job& job) const {
-  const auto finalize = [](napi_env env, void* data, void*) { complete(env, napi_ok, data); };
-  const auto unused = [](napi_env, napi_value, void*, void*) {};
-  napi_threadsafe_function running = nullptr;
-  check(napi_create_threadsafe_function(js_.env, nullptr, nullptr, js_.ascii("ashlar"), 0, 1, &job,
-                                        finalize, nullptr, unused, &running));
+void Scheduler::start_thread(Job& job) {
+  if (!completions_) completions_.emplace(js_, complete);
+  completions_->expect(js_.env);
   try {
-    const auto body = [&job, running] {
+    const auto body = [this, &job] {
       execute(nullptr, &job);
-      napi_release_threadsafe_function(running, napi_tsfn_release);
+      completions_->post(&job);
     };
     if (job.tasks.empty()) {
       body();
@@ -164,7 +151,7 @@ void Scheduler::start_thread(Job& job) const {
     }
   } catch (...) {
     for (Task& task : job.tasks) task.status = current_failure();
-    napi_release_threadsafe_function(running, napi_tsfn_release);
+    completions_->post(&job);
   }
 }
 

@@ -18,6 +18,7 @@
 
 #include "ashlar/call_scope.h"
 #include "ashlar/database.h"
+#include "completions.h"
 #include "js.h"
 #include "workers.h"
 
@@ -116,7 +117,7 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
   napi_value enqueue(QueueId queue, Task task);
   void dispatch(QueueId id);
   void start(Job job);
-  void start_thread(Job& job) const;
+  void start_thread(Job& job);
   static void execute(napi_env env, void* job);
   static void complete(napi_env env, napi_status status, void* job);
   void finish(Job& job);
@@ -135,6 +136,7 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
   bool abandoned_ = false;         // written under the exclusive lock
   bool is_gathering_ = false;      // an empty job of kRoundQueue marks the end of this turn
   bool is_server_ = false;
+  std::optional<Completions> completions_;  // of the jobs outside the pool
   std::unique_ptr<Workers> workers_;
 };
 

@@ -1,6 +1,7 @@
 // What a call works on: a database, a snapshot of it, or a transaction in it.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -8,11 +9,35 @@
 #include <utility>
 
 #include "ashlar/database.h"
+#include "ashlar/retry.h"
 #include "get_round.h"
 #include "js.h"
 #include "scheduler.h"
 
 namespace ashlar::node {
+
+// A refused call has cost an exception, and perhaps 250 microseconds. So after refusals in a row,
+// as from a server, more and more calls go to a thread without being tried.
+class Refusals {
+ public:
+  bool skips_call() { return calls_to_skip_ > 0 && calls_to_skip_-- > 0; }
+  void note(bool was_refused) {
+    constexpr int kMaximumSkippedCalls = 64;
+    in_a_row_ = was_refused ? std::min(in_a_row_ + 1, kMaximumSkippedCalls) : 0;
+    calls_to_skip_ = in_a_row_ - 1;
+  }
+
+ private:
+  int in_a_row_ = 0;
+  int calls_to_skip_ = 0;
+};
+
+// The attempts of one transaction().
+struct Attempts {
+  Retry retry;
+  bool has_begun = false;
+  bool may_wait = false;  // in retry.after()
+};
 
 // One opening of a database. `database` is null before it has opened and after it has closed.
 struct Store {
@@ -20,6 +45,7 @@ struct Store {
   std::unique_ptr<Database> database{};
   bool is_connected = false;
   std::weak_ptr<GetRound> last_round{};
+  Refusals refusals{};
 };
 
 // Undefined: the database's setting. Otherwise whether the write must reach the disk.
@@ -101,7 +127,9 @@ struct Source {
   std::shared_ptr<Snapshot> snapshot{};
   std::shared_ptr<Transaction> transaction{};
   QueueId transaction_queue = 0;
+  std::shared_ptr<Attempts> attempts{};
   mutable bool needs_disk = false;  // the transaction's commit does
+  mutable bool has_written = false;
 };
 
 // A change feed. One task at a time reads it.

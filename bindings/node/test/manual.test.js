@@ -30,7 +30,7 @@ function methods(receiver, type, base = Function.prototype) {
 test("the reference names exactly the public methods", () => {
   const names = new Set([...Object.keys(ashlar),
     ...methods("db", ashlar.AshlarLevel, Object.getPrototypeOf(AbstractLevel)),
-    ...methods("tx", Transaction, Store).filter((name) => !(name.split(".")[1] in Store.prototype)),
+    ...methods("tx", Transaction).filter((name) => !(name.split(".")[1] in Store.prototype)),
     ...methods("feed", ChangeFeed)]);
   assert.deepEqual(CALLS.map((call) => call.split("(")[0]).sort(), [...names].sort());
 });
