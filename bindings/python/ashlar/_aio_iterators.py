@@ -4,109 +4,128 @@ from __future__ import annotations
 import asyncio
 import collections
 import functools
-import math
+import itertools
+import sys
 import time
 from collections.abc import AsyncIterator, Callable
 from typing import Any, TypeVar
 
 from . import _changes, _native
-from ._aio_workers import Opening, Pool, Runner, SerialQueue, Wrapper
+from ._aio_workers import Opening, Pool, Runner, SerialQueue, Wrapper, yield_to_loop
 from ._changes import ChangeSet
-from ._errors import AbortedError, ClosedError
+from ._errors import ClosedError, Error
+from ._native import immediately, is_slice_used_up
 from ._types import Duration, natural
 
 T = TypeVar("T")
 
-MAXIMUM_ROWS_AHEAD = 1024
-# Bounds the delay of the first row of a fetch, and the memory of large rows.
-LONGEST_FETCH_SECONDS = 0.005
+# A loop may stop early, so the pages start small.
+FIRST_PAGE_ROWS = 64
+MAXIMUM_PAGE_ROWS = 1024
+# Bounds the delay of the first commit of a fetch, and the memory of large commits.
+LONGEST_FETCH_SECONDS = 0.002
 
 
 class RowBuffer:
     """A blocking cursor, and the rows that it has returned. They outlast a cancelled fetch."""
 
-    def __init__(self, open_cursor: Callable[[], _native.Cursor[Any]]) -> None:
+    cursor: _native.Cursor[Any] | None = None
+    error: Exception | None = None  # it follows the rows
+    has_ended = False
+
+    def __init__(self, method: Callable[..., _native.Cursor[Any]], arguments: tuple[Any, ...],
+                 options: dict[str, Any]) -> None:
+        """The method opens the cursor, and its first argument is a store."""
         self.rows: collections.deque[Any] = collections.deque()
-        self.error: Exception | None = None  # it follows the rows
-        self.has_ended = False
-        self._open_cursor = open_cursor
-        self._cursor: _native.Cursor[Any] | None = None
+        self._opening = method, arguments, options
+
+    def fetch_immediately(self, count: int) -> bool:
+        """Return false after a refusal. That ends a cursor, so only a new one can take the risk."""
+        method, arguments, options = self._opening
+        return immediately(lambda *given, **named: self._read(method(*given, **named), count),
+                           arguments, options) is not NotImplemented
+
+    def fetch(self, count: int) -> None:
+        if not self.rows and self.error is None and not self.has_ended:
+            self._read(self.open(), count)
 
     def open(self) -> _native.Cursor[Any]:
-        if self._cursor is None:
-            self._cursor = self._open_cursor()
-        return self._cursor
+        if self.cursor is None:
+            method, arguments, options = self._opening
+            self.cursor = method(*arguments, **options)
+        return self.cursor
 
-    def fetch(self, count: float) -> None:
-        if self.rows or self.error is not None or self.has_ended:
-            return
-        cursor = self.open()
-        deadline = time.monotonic() + LONGEST_FETCH_SECONDS
+    def _read(self, cursor: _native.Cursor[Any], count: int) -> None:
+        is_last = False
         try:
-            for row in cursor:
-                self.rows.append(row)
-                if len(self.rows) >= count or time.monotonic() >= deadline:
-                    return
-            self.has_ended = True
+            if count > 0:
+                count, is_last = cursor._read_page(count)
+                self.rows.extend(itertools.islice(cursor, count))
         except Exception as error:
-            self.error = error
+            self.error, is_last = error, False
+        self.cursor, self.has_ended = cursor, is_last
 
     def resume_token(self) -> str | None:
-        token = self.open().resume_token()
-        if token is not None and self.rows:
-            raise AbortedError("the cursor has no resume token after a cancelled or failed read")
-        return token
+        return self.open()._earlier_token(len(self.rows) + (self.error is not None))
 
     def close(self) -> None:
         self.has_ended = True
-        if self._cursor is not None:
-            self._cursor.close()
+        if self.cursor is not None:
+            self.cursor.close()
 
 
 class Cursor(Wrapper, AsyncIterator[T]):
     """The rows of a range or query. Its first read, or `async with`, takes its snapshot."""
 
     _blocking: RowBuffer
+    _is_closed = False
 
-    def __init__(self, open_cursor: Callable[[], _native.Cursor[Any]], runner: Runner,
-                 reads_ahead: bool) -> None:
-        super().__init__(RowBuffer(open_cursor), SerialQueue(runner))
-        self._rows_ahead = 1
-        self._maximum_rows_ahead = MAXIMUM_ROWS_AHEAD if reads_ahead else 1
-        self._is_closed = False
+    def __init__(self, buffer: RowBuffer, runner: Runner, reads_ahead: bool) -> None:
+        super().__init__(buffer, runner)
+        self._is_queued = False
+        self._reads_ahead = reads_ahead
+        self._page_rows = FIRST_PAGE_ROWS if reads_ahead else 1
 
     def __bool__(self) -> bool:
-        if self._blocking._cursor is None:
+        if self._blocking.cursor is None:
             raise TypeError("a cursor that has not been read is neither true nor false; test "
                             "`await db.find_one(...)` or `await cursor.to_list()`")
-        return bool(self._blocking._cursor)
+        return bool(self._blocking.cursor)
 
     async def __aenter__(self) -> Cursor[T]:
-        await self._runner.run(self._blocking.open)
+        if self._blocking.cursor is None:
+            await self._fetch(self._page_rows if self._reads_ahead else 0)
         return self
 
     async def __aexit__(self, exception_type: object, *_: object) -> None:
         if exception_type is asyncio.CancelledError:
             self._is_closed = True
-            self._runner.submit_cleanup(self._blocking.close)
+            self._queue().submit_cleanup(self._blocking.close)
         else:
             await self.close()
 
     async def __anext__(self) -> T:
-        if not await self._fill(self._rows_ahead):
-            raise StopAsyncIteration
-        if self._rows_ahead < self._maximum_rows_ahead:
-            self._rows_ahead += 1
-        row: T = self._blocking.rows.popleft()
+        rows = self._blocking.rows
+        if is_slice_used_up():
+            await yield_to_loop()
+        if not rows or self._is_closed:
+            if not await self._fill(self._page_rows):
+                raise StopAsyncIteration
+            if self._reads_ahead:
+                self._page_rows = min(2 * self._page_rows, MAXIMUM_PAGE_ROWS)
+        row: T = rows.popleft()
         return row
 
     async def to_list(self, length: int | None = None) -> list[T]:
         """Return the next `length` rows, or all. This is faster than `async for`."""
         rows: list[Any] = []
         buffered = self._blocking.rows
-        wanted = math.inf if length is None else natural("length", length)
+        wanted = sys.maxsize if length is None else natural("length", length)
         try:
-            while len(rows) < wanted and await self._fill(wanted - len(rows)):
+            if is_slice_used_up():
+                await yield_to_loop()
+            while len(rows) < wanted and await self._fill(
+                    min(wanted - len(rows), MAXIMUM_PAGE_ROWS)):
                 while buffered and len(rows) < wanted:
                     rows.append(buffered.popleft())
         except BaseException:
@@ -116,16 +135,35 @@ class Cursor(Wrapper, AsyncIterator[T]):
 
     async def resume_token(self) -> str | None:
         """Return the `after` argument that continues find() after the last document yielded."""
-        return await self._runner.run(self._blocking.resume_token)
+        if self._blocking.cursor is not None and self._runner.is_clear():
+            return self._blocking.resume_token()
+        return await self._queue().run(self._blocking.resume_token)
 
     async def close(self) -> None:
         """End the iteration and release its snapshot."""
         self._is_closed = True
-        await self._runner.run(self._blocking.close, cancellable=False)
+        if self._holds_resources():
+            await self._queue().run(self._blocking.close, cancellable=False)
+        else:
+            self._blocking.close()
 
     aclose = close
 
-    async def _fill(self, count: float) -> bool:
+    def _holds_resources(self) -> bool:
+        return self._is_queued and not (self._blocking.has_ended and self._runner.is_clear())
+
+    def _queue(self) -> Runner:
+        if not self._is_queued:
+            self._runner, self._is_queued = SerialQueue(self._runner), True
+        return self._runner
+
+    async def _fetch(self, count: int) -> None:
+        buffer = self._blocking
+        if (buffer.cursor is not None or self._is_queued or not self._runner.is_clear()
+                or not buffer.fetch_immediately(count)):
+            await self._queue().run(functools.partial(buffer.fetch, count))
+
+    async def _fill(self, count: int) -> bool:
         """Returns whether there is another row."""
         buffer = self._blocking
         while not self._is_closed:
@@ -136,7 +174,7 @@ class Cursor(Wrapper, AsyncIterator[T]):
             if error is not None:
                 buffer.error = None
                 raise error
-            await self._runner.run(functools.partial(buffer.fetch, count))
+            await self._fetch(count)
         return False
 
 
@@ -174,7 +212,10 @@ class ChangeFeed(Wrapper, AsyncIterator[ChangeSet]):
         if self._is_closed:
             raise ClosedError("the change feed is closed")
         for seconds in _changes.waits(timeout):
-            token = await self._runner.run(functools.partial(self._fetch, seconds))
+            if is_slice_used_up():
+                await yield_to_loop()
+            if not self._commits and not self._is_closed:
+                token = await self._runner.run(functools.partial(self._fetch, seconds))
             if self._is_closed:
                 break
             if self._commits:
@@ -196,7 +237,17 @@ class ChangeFeed(Wrapper, AsyncIterator[ChangeSet]):
         return not self._is_closed
 
     def _fetch(self, seconds: float) -> str:
-        if not self._commits and (commit := self._blocking.poll(seconds)) is not None:
+        """Take the commits that are at hand, or else wait for one."""
+        deadline = time.monotonic() + LONGEST_FETCH_SECONDS
+        try:
+            while (commit := self._blocking.poll(0)) is not None:
+                self._commits.append(commit)
+                if time.monotonic() >= deadline:
+                    break
+        except Error:
+            if not self._commits:  # otherwise a later fetch meets the error
+                raise
+        if not self._commits and seconds and (commit := self._blocking.poll(seconds)) is not None:
             self._commits.append(commit)
         return self._blocking.token
 

@@ -7,7 +7,7 @@ from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
 
 from . import _documents, _native, _store
 from ._aio_gets import SharedGets
-from ._aio_iterators import Cursor
+from ._aio_iterators import Cursor, RowBuffer
 from ._aio_workers import Runner, Wrapper, Writes
 from ._blocks import BLOCKS, current_task, surrounding
 from ._types import MISSING, Bound, Durability, Duration, Key, flag
@@ -22,7 +22,7 @@ def joining(method: Callable[Concatenate[Any, P], T], writes: Writes = None
             ) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:
     """Turns a method of a blocking store into a coroutine method of Store."""
     async def call(self: Store[Any, Any], /, *arguments: P.args, **options: P.kwargs) -> T:
-        return await self._run(lambda store: method(store, *arguments, **options), writes)
+        return await self._call(method, arguments, options, writes)
 
     functools.update_wrapper(call, method)
     return call
@@ -32,7 +32,7 @@ class Store(Wrapper, Generic[K, V]):
     """The calls of ashlar.Store as coroutines, without its operators."""
 
     _blocking: _store.Store[K, V]
-    _gets: SharedGets | None = None
+    _shared_get: Callable[..., Coroutine[Any, Any, Any]] | None = None  # of a SharedGets
     _block_key: object = None  # that of its database, if its calls may join a transaction
 
     def __init__(self, blocking: _store.Store[K, V], runner: Runner, reads_ahead: bool) -> None:
@@ -68,20 +68,22 @@ class Store(Wrapper, Generic[K, V]):
         return (transaction if isinstance(self, Documents) else transaction.raw,
                 transaction._queue or self._runner)
 
-    def _run(self, call: Callable[[_store.Store[K, V]], T],
-             writes: Writes = None) -> Coroutine[Any, Any, T]:
+    def _call(self, method: Callable[..., T], arguments: tuple[Any, ...],
+              options: dict[str, Any] | None = None,
+              writes: Writes = None) -> Coroutine[Any, Any, T]:
         store, runner = self._target()
         # A transaction's queue orders its calls, and only its commit changes the database.
-        return runner.run(lambda: call(store), writes=writes if runner.follows_cancelled else None)
+        return runner.call(method, (store, *arguments), options,
+                           writes if runner.follows_cancelled else None)
 
-    def _cursor(self, open_cursor: Callable[[_store.Store[K, V]], _native.Cursor[T]],
-                reads_ahead: bool = True) -> Cursor[T]:
+    def _cursor(self, method: Callable[..., _native.Cursor[Any]], /, *arguments: Any,
+                **options: Any) -> Cursor[Any]:
         store, runner = self._target()
-        return Cursor(lambda: open_cursor(store), runner,
-                      reads_ahead and self._reads_ahead and store is self._blocking)
+        return Cursor(RowBuffer(method, (store, *arguments), options), runner,
+                      self._reads_ahead and store is self._blocking)
 
     def __aiter__(self) -> Cursor[K]:
-        return self._cursor(lambda store: store.__iter__())
+        return self._cursor(_store.Store.__iter__)
 
     @overload
     async def get(self, key: Key) -> V | None: ...
@@ -89,9 +91,10 @@ class Store(Wrapper, Generic[K, V]):
     async def get(self, key: Key, default: T) -> V | T: ...
 
     async def get(self, key: Key, default: Any = None) -> Any:
-        if self._gets is not None and self._target()[0] is self._blocking:
-            return await self._gets.get(self._blocking, key, default)
-        return await self._run(lambda store: store.get(key, default))
+        store, runner = self._target()
+        value: Any = await runner.call(_store.Store.get, (store, key, default), None, None,
+                                       self._shared_get if store is self._blocking else None)
+        return value
 
     @overload
     async def get_many(self, keys: Iterable[Key]) -> list[V | None]: ...
@@ -99,7 +102,7 @@ class Store(Wrapper, Generic[K, V]):
     async def get_many(self, keys: Iterable[Key], default: T) -> list[V | T]: ...
 
     async def get_many(self, keys: Iterable[Key], default: Any = None) -> list[Any]:
-        return await self._run(lambda store: store.get_many(keys, default))
+        return await self._call(_store.Store.get_many, (keys, default))
 
     @overload
     async def pop(self, key: Key) -> V: ...
@@ -107,31 +110,28 @@ class Store(Wrapper, Generic[K, V]):
     async def pop(self, key: Key, default: T) -> V | T: ...
 
     async def pop(self, key: Key, default: Any = MISSING) -> Any:
-        return await self._run(lambda store: store.pop(key, default), "data")
+        return await self._call(_store.Store.pop, (key, default), None, "data")
 
     async def set(self, key: Key, value: V, ttl: Duration | None = None,
                   durability: Durability | None = None) -> None:
-        await self._run(lambda store: store.set(key, value, ttl, durability), "data")
+        await self._call(_store.Store.set, (key, value, ttl, durability), None, "data")
 
     async def keys(self, prefix: Key = "", *, reverse: bool = False,
                    limit: int | None = None) -> list[K]:
-        store: _store.Store[K, V]
-        store, runner = self._target()
-        cursor: Cursor[K] = Cursor(
-            lambda: store._prefix(prefix, flag("reverse", reverse), limit, True), runner, True)
-        return await cursor.to_list()
+        return await self._cursor(_store.Store._prefix, prefix, flag("reverse", reverse), limit,
+                                  True).to_list()
 
     def items(self, prefix: Key = "", *, reverse: bool = False,
               limit: int | None = None) -> Cursor[tuple[K, V]]:
-        return self._cursor(lambda store: store.items(prefix, reverse=reverse, limit=limit))
+        return self._cursor(_store.Store.items, prefix, reverse=reverse, limit=limit)
 
     def values(self, prefix: Key = "", *, reverse: bool = False,
                limit: int | None = None) -> Cursor[V]:
-        return self._cursor(lambda store: store.values(prefix, reverse=reverse, limit=limit))
+        return self._cursor(_store.Store.values, prefix, reverse=reverse, limit=limit)
 
     def range(self, start: Key | None = None, stop: Key | None = None, *, reverse: bool = False,
               limit: int | None = None) -> Cursor[tuple[K, V]]:
-        return self._cursor(lambda store: store.range(start, stop, reverse=reverse, limit=limit))
+        return self._cursor(_store.Store.range, start, stop, reverse=reverse, limit=limit)
 
     def batch(self, *, durability: Durability | None = None) -> Batch[V]:
         """Collect writes, to be applied atomically at the end of an `async with` block."""
@@ -173,16 +173,16 @@ class Batch(Wrapper, Generic[V]):
         batch = self._blocking
         writes, batch._writes = tuple(batch._writes), []  # other tasks may add more meanwhile
         try:
-            await self._store._run(lambda store: store._write(writes, batch._durability), "data")
+            await self._store._call(_store.Store._write, (writes, batch._durability), None, "data")
         except BaseException:
             batch._writes[:0] = writes
             raise
 
 
-def query(method: Callable[Concatenate[Any, P], _native.Cursor[T]], *,
-          reads_ahead: bool = True) -> Callable[Concatenate[Any, P], Cursor[T]]:
+def query(method: Callable[Concatenate[Any, P], _native.Cursor[T]]
+          ) -> Callable[Concatenate[Any, P], Cursor[T]]:
     def call(self: Documents, /, *arguments: P.args, **options: P.kwargs) -> Cursor[T]:
-        return self._cursor(lambda store: method(store, *arguments, **options), reads_ahead)
+        return self._cursor(method, *arguments, **options)
 
     functools.update_wrapper(call, method)
     return call
@@ -193,8 +193,7 @@ class Documents(Store[str, Any]):
 
     _blocking: _documents.Documents
 
-    # A resume token is the position of the blocking cursor.
-    find = query(_documents.Documents.find, reads_ahead=False)
+    find = query(_documents.Documents.find)
     distinct = query(_documents.Documents.distinct)
     group = query(_documents.Documents.group)
     explain = joining(_documents.Documents.explain)
@@ -211,6 +210,6 @@ class Documents(Store[str, Any]):
     def raw(self) -> Store[bytes, bytes]:
         """The same data, with keys and values as bytes."""
         raw = Store(self._blocking.raw, self._runner, self._reads_ahead)
-        raw._gets = None if self._gets is None else SharedGets(self._runner)
+        raw._shared_get = None if self._shared_get is None else SharedGets(self._runner).get
         raw._block_key = self._block_key
         return raw

@@ -1,4 +1,4 @@
-"""Runs the blocking calls of the asyncio interface on threads."""
+"""Runs the blocking calls of the asyncio interface: at once if they need no wait, or on threads."""
 from __future__ import annotations
 
 import asyncio
@@ -13,7 +13,7 @@ from collections.abc import Callable, Coroutine, Generator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Concatenate, Generic, Literal, ParamSpec, TypeVar
 
-from ._native import Cancellation
+from ._native import Cancellation, immediately, is_slice_used_up, slice_number, start_slice
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -23,6 +23,8 @@ Writes = Literal["data", "indexes"] | None
 # For the future of each write that a thread is running: its process, what it changes, and a lock
 # that the thread holds until the write has ended.
 RunningWrites = dict["asyncio.Future[None]", tuple[int, Writes, "threading.Lock"]]
+# It raises no exception, and may return what to call once it no longer counts as pending.
+Job = Callable[[], Callable[[], object] | None]
 
 
 def post(loop: asyncio.AbstractEventLoop, callback: Callable[..., object], *arguments: Any) -> None:
@@ -37,6 +39,13 @@ def wake(future: asyncio.Future[None], results: list[Any]) -> None:
         future.set_result(None)
 
 
+async def yield_to_loop() -> None:
+    """For a task that has used up the slice of native/immediate.h."""
+    number = slice_number()
+    await asyncio.sleep(0)
+    start_slice(number)
+
+
 class Runner:
     """Runs calls. Each comes after the writes of its database that were cancelled before it."""
 
@@ -44,9 +53,12 @@ class Runner:
     # False in a transaction, which may hold the write turn that a cancelled write waits for.
     follows_cancelled = True
 
-    def submit(self, job: Callable[[], object]) -> None:
-        """Start a job that raises no exception."""
+    def submit(self, job: Job) -> None:
         raise NotImplementedError
+
+    def is_clear(self) -> bool:
+        """Whether no pending call must come before a new one."""
+        return not self.running_writes or not self._cancelled_writes(None)
 
     def submit_cleanup(self, cleanup: Callable[[], object]) -> None:
         """Start a job whose outcome no caller waits for."""
@@ -56,9 +68,31 @@ class Runner:
 
         self.submit(job)
 
+    async def call(self, function: Callable[..., T], arguments: tuple[Any, ...],
+                   options: dict[str, Any] | None = None, writes: Writes = None,
+                   fallback: Callable[..., Coroutine[Any, Any, T]] | None = None) -> T:
+        """Return function(*arguments, **options), at once if possible, and otherwise as run() does.
+
+        The first argument is a blocking store; native/immediate.h has the rules for the function.
+        `fallback` takes the arguments in place of a thread.
+        """
+        if writes is None and self.is_clear():
+            result = None
+            try:
+                if (result := immediately(function, arguments, options)) is not NotImplemented:
+                    return result
+            finally:
+                # Only after the call, so that calls take effect in the order of their start.
+                if result is not NotImplemented and is_slice_used_up():
+                    result = None  # a cancellation's traceback must not keep a transaction open
+                    await yield_to_loop()
+        if fallback is not None:
+            return await fallback(*arguments)
+        return await self.run(lambda: function(*arguments, **options or {}), writes=writes)
+
     async def run(self, function: Callable[[], T], *, cancellable: bool = True,
                   made: Cancellation | None = None, writes: Writes = None) -> T:
-        """Return function(). A cancelled caller stops waiting at once.
+        """Return function() from a thread. A cancelled caller stops waiting at once.
 
         A cancellable function is then not started, or its running query ends. `made` dates
         from the beginning of a call that has waited elsewhere.
@@ -73,14 +107,15 @@ class Runner:
                 cancellation.cancel()
             return context.run(lambda: cancellation.run(function))
 
-        def job() -> None:
+        def job() -> Callable[[], None]:
             try:
                 results.append(self._run_in_order(call, finished, writes))
             except BaseException as error:
                 if not finished.cancelled():
                     errors.append(error)
-            post(loop, wake, finished, results)
+            return lambda: post(loop, wake, finished, results)
 
+        number = slice_number()
         self.submit(job)
         try:
             await finished
@@ -89,17 +124,21 @@ class Runner:
             if cancellable:
                 cancellation.cancel()
             raise
+        start_slice(number)
         if errors:
             raise errors.pop()
         return results.pop()
 
+    def _cancelled_writes(self, writes: Writes) -> list[threading.Lock]:
+        return [lock for future, (process, changed, lock) in self.running_writes.copy().items()
+                if future.cancelled() and changed in ("data", writes) and process == os.getpid()]
+
     def _run_in_order(self, call: Callable[[], T], finished: asyncio.Future[None],
                       writes: Writes) -> T:
-        if self.follows_cancelled:
-            for future, (process, changed, lock) in self.running_writes.copy().items():
-                if future.cancelled() and changed in ("data", writes) and process == os.getpid():
-                    with lock:
-                        pass
+        if self.follows_cancelled and self.running_writes:
+            for lock in self._cancelled_writes(writes):
+                with lock:
+                    pass
         if writes is None:
             return call()
         # A write that is cancelled before it is listed here never runs.
@@ -119,10 +158,10 @@ class Pool(Runner):
         self._threads = threads
         self._executors: dict[int, ThreadPoolExecutor] = {}  # by process
 
-    def submit(self, job: Callable[[], object]) -> None:
+    def submit(self, job: Job) -> None:
         if (executor := self._executors.get(os.getpid())) is None:
             executor = self._executors[os.getpid()] = ThreadPoolExecutor(self._threads, "ashlar")
-        executor.submit(job)
+        executor.submit(lambda: (then := job()) and then())
 
     def stop(self) -> None:
         """The threads of a dropped executor end after its last job."""
@@ -136,24 +175,31 @@ class SerialQueue(Runner):
         self.running_writes = runner.running_writes
         self.follows_cancelled = follows_cancelled and runner.follows_cancelled
         self._runner = runner
+        self._follows_runner = follows_cancelled
         self._lock = threading.Lock()
-        self._jobs: collections.deque[Callable[[], object]] = collections.deque()
-        self._is_running = False
+        self._jobs: collections.deque[Job] = collections.deque()  # the first one is running
 
-    def submit(self, job: Callable[[], object]) -> None:
+    def is_clear(self) -> bool:
+        return not self._jobs and (not self._follows_runner or self._runner.is_clear())
+
+    def submit(self, job: Job) -> None:
         with self._lock:
             self._jobs.append(job)
-            was_running, self._is_running = self._is_running, True
-        if not was_running:
+            is_first = len(self._jobs) == 1
+        if is_first:
             self._runner.submit(self._drain)
 
-    def _drain(self) -> None:
+    def _drain(self) -> Callable[[], object] | None:
         while True:
-            self._jobs.popleft()()
+            job = self._jobs[0]  # so that no finalizer of its objects runs under the lock
+            then = job()
             with self._lock:
-                if not self._jobs:
-                    self._is_running = False
-                    return
+                self._jobs.popleft()
+                is_last = not self._jobs
+            if is_last:
+                return then
+            if then is not None:
+                then()
 
 
 class Wrapper:
@@ -167,7 +213,7 @@ class Wrapper:
         return True
 
     def __del__(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
-        if is_finalizing() or "_blocking" not in vars(self) or not self._holds_resources():
+        if is_finalizing() or not hasattr(self, "_blocking") or not self._holds_resources():
             return
         # The garbage collector may have interrupted submit(), whose locks are not reentrant.
         with contextlib.suppress(RuntimeError):  # this thread has no loop to protect

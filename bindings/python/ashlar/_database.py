@@ -3,7 +3,6 @@ from __future__ import annotations
 
 import os
 import pathlib
-import random
 import re
 import sys
 import time
@@ -15,7 +14,7 @@ from ._blocks import enter, surrounding
 from ._changes import ChangeFeed
 from ._codec import decimal_type, encode_common
 from ._documents import Documents, ordered_paths
-from ._errors import BusyError, ConflictError, Error, InvalidArgumentError, StorageError
+from ._errors import BusyError, Error, InvalidArgumentError, StorageError
 from ._native import Cursor
 from ._owners import Owners
 from ._records import BackupInfo, BatchJobInfo, IndexInfo
@@ -26,8 +25,6 @@ from ._types import (
 
 T = TypeVar("T")
 
-CONFLICTS_BEFORE_TURN = 5
-LONGEST_PAUSE_SECONDS = 0.02
 LOCK_POLL_SECONDS = 0.02
 MEMORY_TARGET = ":memory:"
 PASSWORD_IN_URL = re.compile(rb"://[^:]*:.+@|[?&]password=", re.DOTALL)
@@ -234,16 +231,15 @@ class Database(Documents):
                     durability: Durability | None = None,
                     timeout: Duration | None = None) -> Transaction:
         """Begin a transaction. Calls on the database join it only inside its `with` block."""
-        return self._begin_attempt(-1, False, (isolation, read_only, durability, timeout))
+        return self._begin_attempt((isolation, read_only, durability, timeout))
 
-    def _begin_attempt(self, conflicts: int, is_last: bool, options: Options,
+    def _begin_attempt(self, options: Options, attempt: Transaction | int | None = None,
                        kind: type[Transaction] = Transaction) -> Transaction:
+        """For transact(), `attempt` is the number of retries, and then the previous attempt."""
         isolation, read_only, durability, timeout = options
         transaction = kind()
         transaction._begin(self, "serializable" if isolation is None else isolation,
-                           flag("read_only", read_only), durability, timeout, True, conflicts,
-                           is_last)
-        transaction._may_queue = conflicts >= 0 and not is_last
+                           flag("read_only", read_only), durability, timeout, True, attempt)
         transaction._options = options
         transaction._stores_decimals_as_text = self._stores_decimals_as_text
         transaction._block_key = self._block_key
@@ -259,33 +255,25 @@ class Database(Documents):
         Calls on the database inside `body` join the transaction. A nested transact() is a
         savepoint, which only the outermost one commits or retries.
         """
-        conflicts, retries = 0, natural("retries", retries)
+        options = isolation, False, durability, timeout
+        attempt = self._begin_attempt(options, natural("retries", retries))
         while True:
-            start = time.monotonic()
-            attempt = self._begin_attempt(conflicts, conflicts >= retries,
-                                          (isolation, False, durability, timeout))
             try:
                 with attempt:
-                    try:
-                        return run_body(body, attempt)
-                    except Exception as error:
-                        attempt._check_queued_writes(error)
-                        raise
-            except ConflictError:
-                if conflicts >= retries or attempt._outer is not None:
+                    result = run_body(body, attempt)
+            except Exception as error:
+                if (pause := attempt._next_pause(error)) is None:
                     raise
-            conflicts += 1
-            # As in C++: rivals in other processes take as long as this attempt, and the next ones
-            # ask for the write turn. gevent lets other greenlets run meanwhile.
-            is_spread = self._arguments is not None and conflicts < CONFLICTS_BEFORE_TURN
-            spread = (time.monotonic() - start) * 2**conflicts if is_spread else 0
-            time.sleep(self._pause_after(conflicts)
-                       + random.SystemRandom().uniform(0, min(spread, LONGEST_PAUSE_SECONDS)))
+            else:
+                if (pause := attempt._next_pause(None)) is None:
+                    return result
+            time.sleep(pause)  # gevent lets other greenlets run meanwhile
+            attempt = self._begin_attempt(options, attempt)
 
     def snapshot(self) -> Snapshot:
         snapshot = Snapshot()
         snapshot._stores_decimals_as_text = self._stores_decimals_as_text
-        snapshot._begin(self, "snapshot", True, None, None, False)
+        snapshot._begin(self, "snapshot", True, None, None, False, None)
         return snapshot
 
     def begin_transaction(self, *, isolation: Isolation | None = None,
@@ -301,7 +289,7 @@ class Database(Documents):
         if isinstance(self._surrounding(), BoundTransaction):
             raise InvalidArgumentError("a transaction from begin_transaction() is open already; "
                                        "end it, or nest with transact()")
-        transaction = self._begin_attempt(-1, False, (isolation, False, durability, timeout),
+        transaction = self._begin_attempt((isolation, False, durability, timeout), None,
                                           BoundTransaction)
         if transaction._outer is not None:
             transaction._nest(transaction._outer)

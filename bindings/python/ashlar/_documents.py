@@ -83,7 +83,9 @@ class Documents(Store[str, Any]):
     @functools.cached_property
     def raw(self) -> Store[bytes, bytes]:
         """The same data, with keys and values as bytes."""
-        return self._raw_view()
+        view: Store[bytes, bytes] = Store()
+        view._view(self, True)
+        return view
 
     def _text(self, argument: Filter | None, is_filter: bool = True) -> Key:
         if argument is None and is_filter:

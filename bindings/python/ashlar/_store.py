@@ -60,11 +60,6 @@ class Store(Handle[K, V]):
 
     _swaps_before_reading = True  # it spares compare_and_set a round trip
 
-    def _raw_view(self) -> Store[bytes, bytes]:
-        view: Store[bytes, bytes] = Store()
-        view._view(self, True)
-        return view
-
     def __len__(self) -> int:
         return self._count(b"")
 
@@ -216,7 +211,7 @@ class Store(Handle[K, V]):
         return value
 
     def _read(self, key: Key, uses_hook: bool = True) -> tuple[bytes | None, V | Missing]:
-        stored = self._raw_view().get(key)
+        stored = self._get_bytes(key)
         return stored, MISSING if stored is None else self._decode(key, stored, uses_hook)
 
     def ttl(self, key: Key) -> float | None:

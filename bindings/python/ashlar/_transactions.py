@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 
 from ._blocks import Block, enter
 from ._documents import Documents
-from ._errors import AbortedError, ConflictError, Error, InvalidArgumentError
+from ._errors import AbortedError, Error, InvalidArgumentError
 from ._types import Durability, Duration, Isolation, seconds
 
 TransactionT = TypeVar("TransactionT", bound="Transaction")
@@ -28,7 +28,6 @@ class Transaction(Documents):
     inside the block join the transaction, and a block inside another is a savepoint.
     """
 
-    _may_queue = False
     _swaps_before_reading = False  # a comparison that fails must not count as a write
     _options: Options
 
@@ -68,10 +67,7 @@ class Transaction(Documents):
 
     def rollback(self) -> None:
         """End the transaction without writing. Does nothing if it has ended."""
-        try:
-            self._check_queued_writes(None)
-        finally:
-            self._finish(False)
+        self._finish(False)
 
     def savepoint(self, name: str) -> None:
         self._savepoint(self._own_name(name))
@@ -84,15 +80,9 @@ class Transaction(Documents):
         """A nested transaction's savepoints are apart from those around it."""
         return name + self._savepoint_name if isinstance(name, str) else name
 
-    def _check_queued_writes(self, error: Exception | None) -> None:
-        """Raise ConflictError if a write has failed that a body of transact() took for done."""
-        try:
-            if self._may_queue and not isinstance(error, ConflictError):
-                self._confirm_writes()
-        except ConflictError:
-            raise
-        except Error:
-            pass  # the transaction or the database has ended
+    def _next_pause(self, error: Exception | None) -> float | None:
+        """Return the seconds until transact() tries again, or None if this outcome is final."""
+        return self._pause_before_retry(error) if self._outer is None else None
 
     def _find_outer(self) -> Transaction | None:
         """Return the transaction in which to nest. One that was used as a handle stays apart."""
@@ -122,7 +112,7 @@ class Transaction(Documents):
             raise
         if timeout is not None:
             self._deadline = time.monotonic() + seconds("timeout", timeout)
-        self._root, self._may_queue = root, False
+        self._root = root
         root._open_nested = (*root._open_nested, self)
 
     def _leave(self, commits: bool) -> None:

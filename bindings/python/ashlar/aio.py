@@ -1,4 +1,4 @@
-"""The asyncio interface. Calls run on threads, so that the event loop never waits for I/O.
+"""The asyncio interface. A call that would wait runs on a thread, so the event loop never does.
 
     async with ashlar.aio.connect("shop") as db:
         await db.set("user:1", {"name": "Alice", "age": 30})
@@ -11,19 +11,16 @@ import asyncio
 import copy
 import functools
 import pathlib
-import random
 import sys
-import time
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from . import _database, _transactions
 from ._aio_gets import SharedGets
-from ._aio_iterators import ChangeFeed, Cursor, OpeningFeed
-from ._aio_store import Batch, Documents, Store
+from ._aio_iterators import ChangeFeed, Cursor, OpeningFeed, RowBuffer
+from ._aio_store import Batch, Documents, Store, joining
 from ._aio_workers import Opening, Pool, SerialQueue, Writes, threaded
-from ._blocks import enter, surrounding
-from ._errors import ConflictError
+from ._blocks import BLOCKS, enter, surrounding
 from ._types import Durability, Duration, Isolation, Key, natural
 
 __all__ = ["Batch", "ChangeFeed", "Cursor", "Database", "Documents", "Snapshot", "Store",
@@ -35,7 +32,6 @@ TransactionT = TypeVar("TransactionT", bound="Transaction")
 
 # As many as the library keeps idle connections. Concurrent durable writes share a sync.
 THREADS_PER_DATABASE = 32
-SPREAD_SECONDS_PER_TASK = 0.02
 
 
 class Transaction(Documents):
@@ -48,9 +44,8 @@ class Transaction(Documents):
     _blocking: _transactions.Transaction
     _held: asyncio.Lock | None = None  # keeps other nested transactions out of the outer one
 
-    savepoint = threaded(_transactions.Transaction.savepoint)
+    savepoint = joining(_transactions.Transaction.savepoint)
     rollback_to = threaded(_transactions.Transaction.rollback_to)
-    _check_queued_writes = threaded(_transactions.Transaction._check_queued_writes)
 
     async def __aenter__(self: TransactionT) -> TransactionT:
         blocking = self._blocking
@@ -76,15 +71,15 @@ class Transaction(Documents):
             except asyncio.CancelledError:
                 self._abandon()
                 raise
-        await self._end(lambda: self._blocking.__exit__(exception_type), exception_type is None)
+        await self._end(lambda blocking: blocking.__exit__(exception_type), exception_type is None)
 
     async def commit(self) -> None:
         """End the transaction. ConflictError means that nothing was written."""
-        await self._end(self._blocking.commit, True)
+        await self._end(_transactions.Transaction.commit, True)
 
     async def rollback(self) -> None:
         """End the transaction without writing. Does nothing if it has ended."""
-        await self._end(self._blocking.rollback, False)
+        await self._end(_transactions.Transaction.rollback, False)
 
     async def _nest(self, outer: _transactions.Transaction) -> None:
         """Nested transactions take turns, because savepoints form a stack."""
@@ -97,15 +92,23 @@ class Transaction(Documents):
         self._reads_ahead = False
         await self._runner.run(lambda: self._blocking._nest(outer))
 
-    async def _end(self, end: Callable[[], None], commits: bool) -> None:
-        self._blocking._leave(commits and not self._blocking._has_ended())
+    async def _end(self, end: Callable[[_transactions.Transaction], None], commits: bool) -> None:
+        blocking = self._blocking
+        blocking._leave(commits and not blocking._has_ended())
         try:
-            await self._runner.run(end, writes="data" if commits else None)
+            # A pending call may yet write, and a nested transaction ends in several calls.
+            if self._runner.is_clear() and not blocking._has_writes() and blocking._root is None:
+                await self._runner.call(end, (blocking,))
+            else:
+                await self._runner.run(lambda: end(blocking), writes="data" if commits else None)
         except asyncio.CancelledError:
             self._abandon()
             raise
         finally:
             self._release()
+
+    def _next_pause(self, error: Exception | None) -> Awaitable[float | None]:
+        return self._runner.call(_transactions.Transaction._next_pause, (self._blocking, error))
 
     def _abandon(self) -> None:
         self._blocking._leave(False)
@@ -159,8 +162,7 @@ class Database(Documents):
             self._block_key = database._block_key
         # A decode hook must run in its caller's context.
         if not hasattr(database, "path") and database._decoding[0] is None:
-            self._gets = SharedGets(self._runner)
-        self._transacting_tasks = 0
+            self._shared_get = SharedGets(self._runner).get
         # A retry may hold the write turn, while writes that wait for it occupy the other threads.
         self._retry_runner = Pool(THREADS_PER_DATABASE, database._running_writes)
 
@@ -224,22 +226,21 @@ class Database(Documents):
                     durability: Durability | None = None,
                     timeout: Duration | None = None) -> Opening[Transaction]:
         """Begin a transaction. Calls on the database join it only inside its `async with` block."""
-        return self._begin_attempt(-1, False, (isolation, read_only, durability, timeout))
+        return Opening(self._begin_attempt((isolation, read_only, durability, timeout)))
 
-    def _begin_attempt(self, conflicts: int, is_last: bool,
-                       options: _transactions.Options) -> Opening[Transaction]:
-        async def begin() -> Transaction:
-            outer = surrounding(self._block_key, asyncio.current_task())
-            runner = self._retry_runner if conflicts > 0 else self._runner
-            # The outer one may hold the write turn, for which all of the pool's threads may wait.
-            starter = runner if outer is None else outer._queue or runner
-            transaction = await starter.run(lambda: Transaction(
-                self._blocking._begin_attempt(conflicts, is_last, options),
-                SerialQueue(runner, follows_cancelled=False), options[1]))
-            transaction._blocking._outer = outer
-            return transaction
-
-        return Opening(begin())
+    async def _begin_attempt(self, options: _transactions.Options,
+                             attempt: _transactions.Transaction | int | None = None) -> Transaction:
+        outer = surrounding(self._block_key, asyncio.current_task()) if BLOCKS.get() else None
+        is_retry = isinstance(attempt, _transactions.Transaction)
+        runner = self._retry_runner if is_retry else self._runner
+        # The outer one may hold the write turn, for which all of the pool's threads may wait.
+        starter = runner if outer is None else outer._queue or runner
+        transaction = await starter.call(
+            lambda database: Transaction(database._begin_attempt(options, attempt),
+                                         SerialQueue(runner, follows_cancelled=False), options[1]),
+            (self._blocking,))
+        transaction._blocking._outer = outer
+        return transaction
 
     async def transact(self, body: Callable[[Transaction], Awaitable[T]], *, retries: int = 100,
                        isolation: Isolation | None = None, durability: Durability | None = None,
@@ -249,37 +250,25 @@ class Database(Documents):
         Calls on the database inside `body` join the transaction. A nested transact() is a
         savepoint, which only the outermost one commits or retries.
         """
-        conflicts, spread, retries = 0, 0.0, natural("retries", retries)
         options = isolation, False, durability, timeout
+        attempt = await self._begin_attempt(options, natural("retries", retries))
         while True:
-            start = time.monotonic()
-            self._transacting_tasks += 1
-            transaction = None
             try:
-                attempt = self._begin_attempt(conflicts, conflicts >= retries, options)
-                async with attempt as transaction:
-                    try:
-                        return await body(transaction)
-                    except Exception as error:
-                        await transaction._check_queued_writes(error)
-                        raise
-            except ConflictError:
-                is_nested = (surrounding(self._block_key) if transaction is None
-                             else transaction._blocking._outer) is not None
-                if conflicts >= retries or is_nested:
+                async with attempt:
+                    result = await body(attempt)
+            except Exception as error:
+                if (pause := await attempt._next_pause(error)) is None:
                     raise
-                conflicts += 1
-                # Thousands of tasks may compete, so the pauses must grow with their number.
-                longest = (self._transacting_tasks - 1) * SPREAD_SECONDS_PER_TASK
-                spread = min(max(time.monotonic() - start, 2 * spread), longest)
-                await asyncio.sleep(self._blocking._pause_after(conflicts)
-                                    + random.SystemRandom().uniform(0, spread))
-            finally:
-                self._transacting_tasks -= 1
+            else:
+                if (pause := await attempt._next_pause(None)) is None:
+                    return result
+            await asyncio.sleep(pause)
+            attempt = await self._begin_attempt(options, attempt._blocking)
 
     def snapshot(self) -> Opening[Snapshot]:
-        return Opening(self._runner.run(
-            lambda: Snapshot(self._blocking.snapshot(), SerialQueue(self._runner), True)))
+        return Opening(self._runner.call(
+            lambda database: Snapshot(database.snapshot(), SerialQueue(self._runner), True),
+            (self._blocking,)))
 
     def changes(self, prefix: Key = "", *, after: str | None = None) -> OpeningFeed:
         """Follow the commits to keys with the prefix, from now on or after a token."""
@@ -291,8 +280,10 @@ class Database(Documents):
         """Return items(prefix), and a feed of exactly the commits that those do not include."""
         def begin() -> tuple[Cursor[tuple[str, Any]], ChangeFeed]:
             items, feed = self._blocking.items_and_changes(prefix)
-            cursor: Cursor[tuple[str, Any]] = Cursor(lambda: items, self._runner, True)
+            cursor: Cursor[tuple[str, Any]] = Cursor(RowBuffer(lambda: items, (), {}), self._runner,
+                                                     True)
             cursor._blocking.open()
+            cursor._queue()
             return cursor, ChangeFeed(feed)
 
         self._require_no_transaction("items_and_changes")

@@ -129,11 +129,14 @@ OpenTransaction::~OpenTransaction() {
   report_lost_writes();
   if (!is_inherited()) {
     discarded_.clear();
-    if (!has_ended) Call::destroy(connection(), std::move(transaction));
+    if (has_ended) return;
+    Call::destroy(connection(), std::move(retry));
+    Call::destroy(connection(), std::move(transaction));
     return;
   }
   // [PY-3]
   [[maybe_unused]] const void* leaked = transaction.release();
+  leaked = retry.release();
   for (auto& cursor : discarded_) leaked = cursor.release();
 }
 
@@ -151,6 +154,7 @@ void OpenTransaction::set_needs_routing(bool needs_routing) {
 void OpenTransaction::release(Released* released) {
   if (Py_IsInitialized() == 0) report_lost_writes();  // otherwise commit() raises ClosedError
   discarded_.clear();
+  released->emplace_back(std::move(retry));
   released->emplace_back(std::move(transaction));
 }
 

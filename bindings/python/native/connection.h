@@ -17,7 +17,10 @@
 #include <vector>
 
 #include "ashlar/database.h"
+#include "ashlar/immediate.h"
+#include "ashlar/retry.h"
 #include "cancellation.h"
+#include "immediate.h"
 #include "python.h"
 
 namespace ashlar::python {
@@ -113,7 +116,7 @@ class OpenTransaction final : public Dependent {
   // Counts the transaction for Connection::needs_routing().
   void set_needs_routing(bool needs_routing);
   void note_call(Access access) {
-    was_used = true;
+    ++uses;
     has_writes |= access == Access::kWrite;
   }
   // Prints a line if writes are about to be discarded, where no caller can be told.
@@ -122,8 +125,10 @@ class OpenTransaction final : public Dependent {
   void discard(std::unique_ptr<Resource> cursor);
 
   std::unique_ptr<Transaction> transaction;
+  std::unique_ptr<Retry> retry;  // of transact(); each attempt takes it from the previous one
+  uint64_t uses = 0;
   bool read_only = false;
-  bool was_used = false;
+  bool ends_without_wait = false;  // it began in immediately(), or has committed
   bool has_writes = false;
   bool has_ended = false;
   bool has_nested = false;  // another handle has used it as a nested transaction
@@ -139,8 +144,11 @@ class OpenTransaction final : public Dependent {
 
 // What a call runs on: a transaction, or the database itself if `transaction` is null.
 struct Scope {
+  bool is_immediate() const { return handle != nullptr && handle == immediate_handle; }
+
   Connection& connection;
   std::shared_ptr<OpenTransaction> transaction{};
+  const Handle* handle = nullptr;  // only to be compared; a cursor may outlive it
 };
 
 // For the engine's progress callbacks. Runs signal handlers from time to time, and returns false if
@@ -152,6 +160,7 @@ class Call {
  public:
   template <typename Work>
   static auto run(const Scope& scope, Work&& work, bool keeps_gil = false) {
+    if (scope.is_immediate()) return run_or_refuse(scope, work);
     Call call(scope);
     call.check_entry();
     auto result = [&] {
@@ -190,6 +199,19 @@ class Call {
     Call& call_;
   };
 
+  // It keeps the GIL throughout, so neither close() nor another call on the transaction can start.
+  template <typename Work>
+  static auto run_or_refuse(const Scope& scope, Work& work) {
+    scope.connection.require_open();
+    if (scope.transaction && scope.transaction->calls_ > 0) refuse_immediate();
+    std::optional<decltype(work())> result;
+    bool counts = run_immediately([&] { result.emplace(work()); });
+    // Work that reports no status must be harmless to repeat.
+    if constexpr (requires { result->ok(); }) counts |= result->ok();
+    if (!counts) refuse_immediate();
+    return *std::move(result);
+  }
+
   explicit Call(const Scope& scope) : scope_(scope) {}
   void check_entry() const;
   static bool keep_waiting();
@@ -223,7 +245,7 @@ auto run(const Scope& scope, Work&& work, bool keeps_gil = false) {
 // has no other thread that could use it.
 template <typename Work>
 auto run_briefly(const Scope& scope, Work&& work) {
-  if (has_other_threads()) return run(scope, work);
+  if (scope.is_immediate() || has_other_threads()) return run(scope, work);
   // It may wait for another process, and must then notice Control-C.
   if (scope.connection.survives_fork()) return run(scope, work, true);
   scope.connection.require_open();

@@ -6,6 +6,9 @@
 namespace ashlar::python {
 namespace {
 
+// Ending a transaction frees what it has noted of each call, which takes long after very many.
+constexpr uint64_t kMaximumUsesForImmediateEnd = 4096;
+
 PyTypeObject* handle_type = nullptr;
 // From _blocks.py.
 PyObject* get_blocks = nullptr;
@@ -170,41 +173,75 @@ Ref share_transaction(PyObject* self, PyObject* arguments) {
   return Ref::none();
 }
 
+OpenTransaction& transaction_of(const Handle& handle) {
+  if (handle.transaction == nullptr) fail(PyExc_TypeError, "the object is not a transaction");
+  return *handle.transaction;
+}
+
+// `attempt` is None, the retries of a new transact(), or the previous attempt of one.
 Ref begin_transaction(PyObject* self, PyObject* arguments) {
-  PyObject *parent, *durability, *timeout;
+  PyObject *parent_object, *durability, *timeout, *attempt;
   const char* isolation;
-  int read_only, is_joinable, conflicts = -1, is_last = 0;
-  parse(arguments, "O!spOOp|ip:transaction", handle_type, &parent, &isolation, &read_only,
-        &durability, &timeout, &is_joinable, &conflicts, &is_last);
+  int read_only, is_joinable;
+  parse(arguments, "O!spOOpO:transaction", handle_type, &parent_object, &isolation, &read_only,
+        &durability, &timeout, &is_joinable, &attempt);
   const TransactionOptions options{.isolation = to_isolation(isolation),
                                    .read_only = read_only != 0,
                                    .durability = to_durability(durability),
                                    .age_limit = to_duration(timeout, "timeout"),
                                    .owner = "python"};
-  Connection& connection = handle_of(parent).open_connection();
-  auto begun = std::make_shared<OpenTransaction>(handle_of(parent).connection);
+  const bool is_first = PyLong_Check(attempt), is_retry = !is_first && attempt != Py_None;
+  const auto retries = is_first ? std::min<uint64_t>(to_count(attempt, "retries"), INT_MAX) : 0;
+  const Handle& parent = handle_of(parent_object);
+  const Scope scope{parent.open_connection(), nullptr, &parent};
+  auto begun = std::make_shared<OpenTransaction>(parent.connection);
   begun->read_only = options.read_only;
+  begun->ends_without_wait = scope.is_immediate();
   begun->set_needs_routing(is_joinable != 0);
+  if (is_retry) {
+    if (scope.is_immediate()) refuse_immediate();
+    OpenTransaction& previous = transaction_of(checked_handle_of(attempt));
+    previous.require_open();
+    begun->retry = std::move(previous.retry);
+  }
   const auto begin = [&] {
-    begun->transaction = std::make_unique<Transaction>(
-        connection.database->begin_attempt(conflicts, is_last != 0, options));
+    Database& database = *scope.connection.database;
+    if (is_first) begun->retry = std::make_unique<Retry>(database, options, retries);
+    begun->transaction = std::make_unique<Transaction>(begun->retry ? begun->retry->begin()
+                                                                    : database.begin(options));
     return true;
   };
   // After open(), a first attempt takes a snapshot and never waits, so it keeps the GIL.
-  connection.survives_fork() || conflicts > 0 ? Call::run({connection}, begin) : begin();
-  Handle& handle = attach(self, handle_of(parent).connection);
+  const bool may_wait = scope.connection.survives_fork() || is_retry;
+  may_wait || scope.is_immediate() ? Call::run(scope, begin, !has_other_threads()) : begin();
+  Handle& handle = attach(self, parent.connection);
   handle.transaction = std::move(begun);
   handle.is_read_only = options.read_only;
-  handle.codec = handle_of(parent).codec.copy();
+  handle.codec = parent.codec.copy();
   return Ref::none();
 }
 
-// Returns seconds.
-Ref pause_after(PyObject*, PyObject* arguments) {
-  int conflicts;
-  parse(arguments, "i", &conflicts);
-  const std::chrono::duration<double> pause = Database::pause_after(conflicts);
-  return Ref(PyFloat_FromDouble(pause.count()));
+// Takes the exception that has ended this attempt of transact(), or None. Returns the seconds until
+// the next attempt, or None if there is none.
+Ref pause_before_retry(PyObject* self, PyObject* error) {
+  const Handle& handle = handle_of(self);
+  OpenTransaction& attempt = transaction_of(handle);
+  if (!attempt.connection().is_open() || attempt.is_inherited() || !attempt.retry)
+    return Ref::none();
+  const Scope scope{attempt.connection(), handle.transaction, &handle};
+  if (scope.is_immediate() && !attempt.ends_without_wait) refuse_immediate();
+  const StatusCode outcome = error == Py_None                   ? StatusCode::kOk
+                             : is_error(error, "ConflictError") ? StatusCode::kConflict
+                                                                : StatusCode::kAborted;
+  std::optional<std::chrono::microseconds> pause;
+  const auto conclude = [&] {
+    pause = attempt.retry->after(outcome);
+    if (!pause) attempt.retry.reset();
+    return Status();
+  };
+  check(Call::run(scope, conclude, !has_other_threads()));
+  if (!pause) return Ref::none();
+  return Ref(PyFloat_FromDouble(std::chrono::duration<double>(*pause).count()));
 }
 
 // Returns work(Transaction&).
@@ -227,30 +264,34 @@ Ref end_transaction(PyObject* self, PyObject* arguments) {
   int commits;
   parse(arguments, "p", &commits);
   Handle& handle = handle_of(self);
-  if (handle.transaction == nullptr) fail(PyExc_TypeError, "the object is not a transaction");
   if (handle.own_transaction) handle.transaction = std::move(handle.own_transaction);
+  OpenTransaction& ending = transaction_of(handle);
+  const bool is_immediate = &handle == immediate_handle;
+  if (is_immediate && (!ending.ends_without_wait || ending.uses > kMaximumUsesForImmediateEnd))
+    refuse_immediate();
   Status status;
   bool has_run = false;
   const auto note_end = [&] {
-    handle.transaction->has_ended = true;
-    handle.transaction->set_needs_routing(false);
+    ending.has_ended = true;
+    ending.ends_without_wait |= has_run && commits != 0 && status.ok();
+    ending.set_needs_routing(false);
   };
   // Closing the database has rolled it back already.
-  if (commits != 0 || (handle.connection->is_open() && !handle.transaction->is_inherited())) {
-    handle.transaction->has_writes = false;  // the caller learns what becomes of them
+  if (commits != 0 || (handle.connection->is_open() && !ending.is_inherited())) {
+    ending.has_writes = false;  // the caller learns what becomes of them
     try {
-      status = run_on_transaction(handle, [&](Transaction& transaction) {
-        has_run = true;
-        Status committed = commits != 0 ? transaction.commit() : Status();
-        transaction.rollback();
-        return committed;
+      (void)run_on_transaction(handle, [&](Transaction& transaction) {
+        if (commits != 0) status = transaction.commit();
+        if (!is_immediate || !status.is(StatusCode::kBusy)) transaction.rollback();
+        has_run = !is_immediate || !transaction.is_open();
+        return has_run ? Status() : Status::busy("");
       });
-    } catch (const PythonError&) {  // from a signal handler, during a wait
+    } catch (const PythonError&) {  // a refusal, or from a signal handler during a wait
       if (has_run) note_end();
       throw;
     }
   }
-  note_end();
+  if (has_run || status.ok()) note_end();
   check(status);
   return Ref::none();
 }
@@ -263,7 +304,7 @@ Ref has_ended(PyObject* self, PyObject*) {
   return Ref::boolean(transaction->is_inherited() && transaction->connection().survives_fork());
 }
 
-template <bool OpenTransaction::* Flag>
+template <auto Flag>
 Ref transaction_flag(PyObject* self, PyObject*) {
   const auto& transaction = handle_of(self).transaction;
   return Ref::boolean(transaction != nullptr && (*transaction).*Flag);
@@ -271,13 +312,6 @@ Ref transaction_flag(PyObject* self, PyObject*) {
 
 Ref report_lost_writes(PyObject* self, PyObject*) {
   if (const auto& transaction = handle_of(self).transaction) transaction->report_lost_writes();
-  return Ref::none();
-}
-
-Ref confirm_writes(PyObject* self, PyObject*) {
-  const Status sent = run_on_transaction(
-      handle_of(self), [](Transaction& transaction) { return transaction.confirm_writes(); });
-  if (sent.is(StatusCode::kConflict)) check(sent);
   return Ref::none();
 }
 
@@ -290,6 +324,11 @@ Ref with_savepoint(PyObject* self, PyObject* name) {
 }
 
 }  // namespace
+
+Handle& checked_handle_of(PyObject* object) {
+  if (PyObject_TypeCheck(object, handle_type) == 0) fail(PyExc_TypeError, "expected a Handle");
+  return handle_of(object);
+}
 
 std::shared_ptr<OpenTransaction> Handle::transaction_for(Access access) const {
   std::shared_ptr<OpenTransaction> chosen = transaction;
@@ -333,10 +372,9 @@ Ref make_handle_type() {
       method<become_view>("_view"),
       method<share_transaction>("_share"),
       method<begin_transaction>("_begin"),
-      method<pause_after>("_pause_after"),
-      method<confirm_writes>("_confirm_writes", METH_NOARGS),
+      method<pause_before_retry>("_pause_before_retry", METH_O),
       method<end_transaction>("_end"),
-      method<transaction_flag<&OpenTransaction::was_used>>("_was_used", METH_NOARGS),
+      method<transaction_flag<&OpenTransaction::uses>>("_was_used", METH_NOARGS),
       method<transaction_flag<&OpenTransaction::has_writes>>("_has_writes", METH_NOARGS),
       method<report_lost_writes>("_report_lost_writes", METH_NOARGS),
       method<has_ended>("_has_ended", METH_NOARGS),

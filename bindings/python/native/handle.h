@@ -23,9 +23,11 @@ struct Handle {
   // Its own transaction, or else the one whose block the caller is in, or else the database. May
   // run Python code.
   Scope scope(Access access = Access::kRead) const {
-    Scope chosen{open_connection()};
+    Scope chosen{open_connection(), nullptr, this};
     if (transaction) {
       chosen.transaction = transaction_for(access);
+    } else if (access == Access::kWrite && chosen.is_immediate()) {
+      refuse_immediate();
     } else if (connection->needs_routing()) {
       chosen.transaction = surrounding_for(access);
     }
@@ -52,6 +54,9 @@ struct Handle {
 inline Handle& handle_of(PyObject* self) {
   return Object<Handle>::of(self);
 }
+
+// Raises TypeError for an object of another type.
+Handle& checked_handle_of(PyObject* object);
 
 // A Database takes WriteOptions where a Transaction takes only the TTL.
 inline WriteOptions options_for(const Database& /*target*/, const WriteOptions& options) {

@@ -9,6 +9,11 @@ namespace {
 
 // A range scan reads ahead, twice as far each time, to release the GIL less often.
 constexpr std::size_t kMaximumRowsAhead = 256;
+// Decoding a page holds the GIL, and a slow range must not delay its first rows for long.
+constexpr std::size_t kImmediatePageBytes = std::size_t{64} << 10;
+constexpr std::size_t kPageBytes = std::size_t{128} << 10;
+constexpr std::chrono::microseconds kImmediatePageTime{200};
+constexpr std::chrono::microseconds kPageTime{25'000};
 
 using CursorObject = Object<std::unique_ptr<Iteration>>;
 PyTypeObject* cursor_type = nullptr;
@@ -22,7 +27,15 @@ int cursor_bool(PyObject* self) {
 }
 
 Ref cursor_resume_token(PyObject* self, PyObject*) {
-  return CursorObject::of(self)->resume_token();
+  return CursorObject::of(self)->resume_token(0);
+}
+
+Ref cursor_earlier_token(PyObject* self, PyObject* unseen) {
+  return CursorObject::of(self)->resume_token(to_count(unseen, "unseen"));
+}
+
+Ref cursor_read_page(PyObject* self, PyObject* count) {
+  return CursorObject::of(self)->read_page(to_count(count, "count"));
 }
 
 Ref cursor_close(PyObject* self, PyObject*) {
@@ -79,7 +92,13 @@ Ref Iteration::next() {
   if (is_finished_) return {};
   require_open();
   const Turn turn(*this);
-  if ((!failure_.ok() || rows_.is_used_up()) && !refill()) return {};
+  if (!failure_.ok() || rows_.is_used_up()) {
+    if (!refill({rows_to_read_}, nullptr)) return {};
+    // The next result of a query may be far away, and a transaction may yet write to the next key.
+    const bool reads_ahead = shape_ != Shape::kDocuments && shape_ != Shape::kValues &&
+                             (!scope_.transaction || scope_.transaction->read_only);
+    if (reads_ahead) rows_to_read_ = std::min(2 * rows_to_read_, kMaximumRowsAhead);
+  }
   const std::string_view first = rows_.take();
   if (shape_ == Shape::kKeys) return make_key(first);
   if (shape_ == Shape::kValues) return make_value(first, {}, codec_);
@@ -106,16 +125,26 @@ Ref Iteration::make_key(std::string_view key) const {
   return codec_.raw ? make_bytes(key) : make_str(key);
 }
 
-bool Iteration::refill() {
+bool Iteration::refill(const ReadLimits& limits, Rows* tokens) {
   check(failure_);
   // list(iterator) runs no bytecode, so nothing else would look for Control-C.
   check(PyErr_CheckSignals());
+  if (tokens_.size() > 0) last_token_ = tokens_[tokens_.size() - 1];
+  tokens_.clear();
   rows_.clear();
+  is_finished_ = source_ == nullptr;
+  if (is_finished_) return false;
+  bool has_ended = false;
   try {
     failure_ = Call::run(scope_, [&] {
-      Status status = source_->read(rows_to_read_, &rows_);
-      if (rows_.is_used_up()) last_token_ = source_->resume_token();
-      return status;
+      source_->read(limits, &rows_, tokens);
+      if (!source_->has_ended()) return Status();
+      // An error is reported after the rows that precede it, but a refusal undoes the page.
+      Status status = source_->status();
+      has_ended = status.ok();
+      if (rows_.is_used_up() && tokens == nullptr) last_token_ = source_->resume_token();
+      const bool is_refused = scope_.is_immediate() && status.is(StatusCode::kBusy);
+      return rows_.is_used_up() || is_refused ? status : Status();
     });
   } catch (const PythonError&) {
     failure_ = Status::aborted("the iterator was interrupted");
@@ -124,32 +153,46 @@ bool Iteration::refill() {
     failure_ = Status::out_of_memory("out of memory");
   }
   check(failure_);
-  // The next result of a query may be far away, and a transaction may yet write to the next key.
-  const bool reads_ahead = shape_ != Shape::kDocuments && shape_ != Shape::kValues &&
-                           (!scope_.transaction || scope_.transaction->read_only);
-  if (reads_ahead) rows_to_read_ = std::min(2 * rows_to_read_, kMaximumRowsAhead);
   is_finished_ = rows_.is_used_up();
   has_yielded_ |= !is_finished_;
-  if (is_finished_) drop_source();
+  if (has_ended) drop_source();
   return !is_finished_;
+}
+
+Ref Iteration::read_page(std::size_t count) {
+  const Turn turn(*this);
+  if (!is_finished_) require_open();
+  if (!is_finished_ && (!failure_.ok() || rows_.is_used_up())) {
+    const bool is_immediate = scope_.is_immediate();
+    refill({count, is_immediate ? kImmediatePageBytes : kPageBytes,
+            std::chrono::steady_clock::now() + (is_immediate ? kImmediatePageTime : kPageTime)},
+           shape_ == Shape::kDocuments ? &tokens_ : nullptr);
+  }
+  const std::size_t parts = shape_ == Shape::kKeys || shape_ == Shape::kValues ? 1 : 2;
+  return make_record(make_number((rows_.size() - rows_.taken()) / parts),
+                     Ref::boolean(source_ == nullptr));
 }
 
 void Iteration::note_token() {
   // The engine's range is on its first document before the caller has seen that.
-  if (is_finished_ || !has_yielded_) return;
+  if (source_ == nullptr || !has_yielded_ || tokens_.size() > 0) return;
   require_open();
   last_token_ = Call::run(scope_, [&] { return source_->resume_token(); });
 }
 
-Ref Iteration::resume_token() {
+Ref Iteration::resume_token(std::size_t unseen) {
   const Turn turn(*this);
   if (shape_ != Shape::kDocuments)
     fail("InvalidArgumentError", "only a cursor from find() has a resume token");
-  if (has_rows_ && !has_yielded_) {
+  if (unseen > rows_.taken() / 2)
+    fail("AbortedError", "the cursor has no resume token after a cancelled or failed read");
+  const std::size_t seen = rows_.taken() / 2 - unseen;
+  if (seen > 0 && tokens_.size() > 0) return make_str(tokens_[seen - 1]);
+  note_token();
+  if (has_rows_ && (!has_yielded_ || (tokens_.size() > 0 && last_token_.empty()))) {
     fail("InvalidArgumentError",
          "a resume token marks the last row read; read the rows before calling resume_token()");
   }
-  note_token();
   return last_token_.empty() ? Ref::none() : make_str(last_token_);
 }
 
@@ -175,6 +218,8 @@ Ref make_cursor_type() {
                                   "last document yielded, or None if the page is empty."),
       method<cursor_close>("close", METH_NOARGS,
                            "close($self)\n--\n\nEnd the iteration and release its snapshot."),
+      method<cursor_earlier_token>("_earlier_token", METH_O),
+      method<cursor_read_page>("_read_page", METH_O),
       method<cursor_enter>("__enter__", METH_NOARGS),
       method<cursor_close>("__exit__"),
       {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, nullptr},

@@ -37,12 +37,15 @@ class Rows {
   }
   std::size_t size_bytes() const { return ends_.empty() ? 0 : ends_.back(); }
 
+  std::size_t size() const { return ends_.size(); }
+  std::size_t taken() const { return taken_; }
   bool is_used_up() const { return taken_ == ends_.size(); }
   // Valid until the next clear().
-  std::string_view take() {
-    const std::size_t start = taken_ == 0 ? 0 : ends_[taken_ - 1];
-    return {bytes_.data() + start, ends_[taken_++] - start};
+  std::string_view operator[](std::size_t index) const {
+    const std::size_t start = index == 0 ? 0 : ends_[index - 1];
+    return {bytes_.data() + start, ends_[index] - start};
   }
+  std::string_view take() { return (*this)[taken_++]; }
 
  private:
   std::string bytes_;
@@ -50,12 +53,21 @@ class Rows {
   std::size_t taken_ = 0;
 };
 
+// When Source::read() stops.
+struct ReadLimits {
+  std::size_t rows;
+  std::size_t bytes = Rows::kEnoughBytes;
+  std::optional<std::chrono::steady_clock::time_point> time{};
+};
+
 // One of the engine's ranges.
 class Source : public Resource {
  public:
-  // Adds up to `count` rows, and none at the end. It stays on the last one, so that a transaction
-  // has read no more than was asked for.
-  virtual Status read(std::size_t count, Rows* rows) = 0;
+  // Adds at least one row, or none at the end, and each row's token unless `tokens` is null. It
+  // stays on the last one, so that a transaction has read no more than was asked for.
+  virtual void read(const ReadLimits& limits, Rows* rows, Rows* tokens) = 0;
+  virtual bool has_ended() const = 0;
+  virtual Status status() const = 0;
   virtual std::string resume_token() const = 0;
 };
 
@@ -64,15 +76,18 @@ class RangeSource final : public Source {
  public:
   explicit RangeSource(Range range) : range_(std::move(range)) {}
 
-  Status read(std::size_t count, Rows* rows) override {
+  void read(const ReadLimits& limits, Rows* rows, Rows* tokens) override {
     auto at = range_.begin();
-    for (; count > 0 && at != range_.end() && rows->size_bytes() < Rows::kEnoughBytes; --count) {
+    for (std::size_t count = 0; count < limits.rows && at != range_.end(); ++count) {
       if (std::exchange(has_started_, true) && ++at == range_.end()) break;
       rows->add(*at);
+      if (tokens != nullptr) tokens->add(resume_token());
+      if (rows->size_bytes() >= limits.bytes) break;
+      if (limits.time && std::chrono::steady_clock::now() >= *limits.time) break;
     }
-    // An error is reported after the rows that precede it.
-    return rows->is_used_up() ? range_.status() : Status();
   }
+  bool has_ended() const override { return range_.begin() == range_.end(); }
+  Status status() const override { return range_.status(); }
 
   std::string resume_token() const override {
     if constexpr (std::is_same_v<Range, DocumentRange>) return range_.resume_token();
@@ -107,14 +122,18 @@ class Iteration final : public Dependent {
   bool has_rows() const { return has_rows_; }
   // Returns no reference at the end.
   Ref next();
-  Ref resume_token();
+  // For the asyncio interface. Copies up to `count` rows out of the engine in one call, unless some
+  // are left. Returns how many next() now has at hand, and whether they are the last.
+  Ref read_page(std::size_t count);
+  // The caller has not seen the last `unseen` rows that next() returned from that page.
+  Ref resume_token(std::size_t unseen);
   void close();
   void release(Released* released) override { released->emplace_back(std::move(source_)); }
 
  private:
   class Turn;
 
-  bool refill();
+  bool refill(const ReadLimits& limits, Rows* tokens);
   void note_token();
   void drop_source();
   Ref make_key(std::string_view key) const;
@@ -123,8 +142,9 @@ class Iteration final : public Dependent {
   const Scope scope_;
   const Shape shape_;
   const Codec codec_;
-  std::unique_ptr<Source> source_;  // null after the last row
+  std::unique_ptr<Source> source_;  // null once the last row is in rows_
   Rows rows_;
+  Rows tokens_;  // of the documents in rows_, after read_page()
   std::size_t rows_to_read_ = 1;
   Ref last_pair_;
   Status failure_;

@@ -2,6 +2,7 @@
 #include <cmath>
 
 #include "ashlar/query.h"
+#include "immediate.h"
 #include "json.h"
 
 namespace ashlar::python {
@@ -16,6 +17,7 @@ constexpr std::size_t kDirectlyFormattedBits = 2000;
 PyObject* substitute_function = nullptr;
 PyObject* decimal_function = nullptr;
 PyObject* describe_function = nullptr;
+PyTypeObject* datetime_type = nullptr;
 
 // The position of a value in its document, for error messages. A substitute has neither a name nor
 // an index.
@@ -42,7 +44,8 @@ struct Field {
 class Encoder {
  public:
   Encoder(const Codec& codec, std::string* text, Purpose purpose)
-      : hook_(codec.encode_hook.get() ? codec.encode_hook.get() : Py_None),
+      : codec_(codec),
+        hook_(codec.encode_hook.get() ? codec.encode_hook.get() : Py_None),
         decimal_type_(reinterpret_cast<PyTypeObject*>(codec.decimal_type.get())),
         purpose_(purpose),
         text_(*text) {}
@@ -70,6 +73,8 @@ class Encoder {
           call_function(decimal_function, value, field.path().get(), purpose().get());
       text_ += utf8_of(digits.get()).value_or("");
     } else {
+      // A hook, or a model's serializer, is the application's code.
+      if (hook_ != Py_None || Py_TYPE(value) != datetime_type) require_worker_thread(codec_);
       add(call_function(substitute_function, value, hook_, field.path().get(), purpose().get())
               .get(),
           deeper(field));
@@ -235,6 +240,7 @@ class Encoder {
     add_digits(PyTuple_GetItem(halves.get(), 1), low_digits);
   }
 
+  const Codec& codec_;
   PyObject* const hook_;
   PyTypeObject* const decimal_type_;
   const Purpose purpose_;
@@ -248,6 +254,9 @@ void import_codec() {
   substitute_function = Ref(PyObject_GetAttrString(codec.get(), "substitute")).release();
   decimal_function = Ref(PyObject_GetAttrString(codec.get(), "decimal_digits")).release();
   describe_function = Ref(PyObject_GetAttrString(codec.get(), "describe_field")).release();
+  const Ref datetime(PyImport_ImportModule("datetime"));
+  datetime_type = reinterpret_cast<PyTypeObject*>(
+      Ref(PyObject_GetAttrString(datetime.get(), "datetime")).release());
 }
 
 void encode_json(PyObject* value, const Codec& codec, std::string* text, Purpose purpose) {

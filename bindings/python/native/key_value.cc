@@ -19,14 +19,14 @@ Status delete_key(Transaction& transaction, std::string_view key, const WriteOpt
 }
 
 // Returns no reference if the key is absent.
-Ref read_value(const Handle& handle, PyObject* key_object) {
+Ref read_value(const Handle& handle, PyObject* key_object, bool as_bytes = false) {
   const Bytes key = Bytes::of_key(key_object);
   Buffer value;
   const Status status =
       run_briefly(handle.scope(), [&](auto& from) { return from.get(key.view(), &value.text); });
   if (status.is(StatusCode::kNotFound)) return {};
   check(status);
-  return make_value(value.text, key.view(), handle.codec);
+  return as_bytes ? make_bytes(value.text) : make_value(value.text, key.view(), handle.codec);
 }
 
 void write_value(const Handle& handle, PyObject* key_object, PyObject* value,
@@ -59,6 +59,11 @@ Ref get(PyObject* self, PyObject* const* arguments, Py_ssize_t count, PyObject* 
   Ref value = read_value(handle_of(self), key);
   if (value.get() != nullptr) return value;
   return Ref::to(otherwise != nullptr ? otherwise : Py_None);
+}
+
+Ref get_bytes(PyObject* self, PyObject* key) {
+  Ref value = read_value(handle_of(self), key, true);
+  return value.get() != nullptr ? std::move(value) : Ref::none();
 }
 
 Ref set(PyObject* self, PyObject* const* arguments, Py_ssize_t count, PyObject* keywords) {
@@ -315,6 +320,7 @@ Methods key_value_methods() {
       method<encode_value<Purpose::kUpdate>>("_encode_update", METH_O),
       method<check_ttl>("_check_ttl", METH_O),
       method<decode_value>("_decode"),
+      method<get_bytes>("_get_bytes", METH_O),
       method<get_many>("_get_many"),
       method<get_collection>("_get_collection", METH_O),
       method<write_batch>("_write"),

@@ -10,8 +10,8 @@ namespace {
 
 Ref make_module() {
   static Methods functions = maintenance_functions();
-  for (const PyMethodDef& function : query_functions()) functions.push_back(function);
-  for (const PyMethodDef& function : key_functions()) functions.push_back(function);
+  for (const Methods& more : {query_functions(), key_functions(), immediate_functions()})
+    functions.append_range(more);
   functions.push_back({});
   // The size of -1 declares process-wide state.
   static PyModuleDef definition{

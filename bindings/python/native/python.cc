@@ -75,6 +75,11 @@ void fail(const Status& status) {
   fail(class_name_of(status.code()), status.message(), duplicate_index(status));
 }
 
+bool is_error(PyObject* object, const char* class_name) {
+  const Ref type(PyObject_GetAttrString(errors_module, class_name));
+  return PyErr_GivenExceptionMatches(object, type.get()) != 0;
+}
+
 void watch_threads() {
   thread_module = Ref(PyImport_ImportModule("_thread")).release();
   PyObject* const count = PyDict_GetItemString(PyModule_GetDict(thread_module), "_count");

@@ -97,7 +97,9 @@ template <typename... Values>
 [[noreturn]] void fail(const char* class_name, std::string_view message,
                        std::string_view index = {});
 [[noreturn]] void fail(const Status& status);
-// Must be called once before the two above.
+// Whether the object is an instance of the exception of this name.
+bool is_error(PyObject* object, const char* class_name);
+// Must be called once before the three above.
 void import_errors();
 
 inline void check(const Status& status) {

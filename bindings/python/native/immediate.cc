@@ -1,0 +1,107 @@
+#include "immediate.h"
+
+#include "handle.h"
+
+namespace ashlar::python {
+namespace {
+
+using SliceClock = std::chrono::steady_clock;
+
+constexpr std::chrono::milliseconds kSliceLength{1};
+// Each task makes one call before it yields. Many tasks with long calls would add up to a long turn
+// of the loop, so once such calls have taken kSliceLength, the rest go to worker threads.
+constexpr std::chrono::microseconds kLongCall{60};
+// A longer list or dict of arguments takes too long to convert.
+constexpr Py_ssize_t kMaximumImmediateItems = 256;
+
+struct Slice {
+  SliceClock::time_point end{};
+  SliceClock::duration long_calls{};
+  uint64_t number = 0;
+};
+
+thread_local constinit Slice slice;
+PyObject* refusal_type = nullptr;
+
+// Iterating over another type may run the application's code, or use the object up.
+bool is_plain_argument(PyObject* argument) {
+  if (PyUnicode_CheckExact(argument) || argument == Py_None) return true;
+  if (PyDict_CheckExact(argument) || PyList_CheckExact(argument) || PyTuple_CheckExact(argument) ||
+      PyAnySet_CheckExact(argument)) {
+    return PyObject_Size(argument) <= kMaximumImmediateItems;
+  }
+  return PyUnicode_Check(argument) || PyBytes_Check(argument) ||
+         PyType_GetSlot(Py_TYPE(argument), Py_tp_iter) == nullptr;
+}
+
+bool are_plain_arguments(PyObject* arguments, PyObject* options) {
+  for (Py_ssize_t i = 1; i < Py_SIZE(arguments); ++i) {
+    if (!is_plain_argument(PyTuple_GetItem(arguments, i))) return false;
+  }
+  PyObject* option = nullptr;
+  for (Py_ssize_t at = 0; options != nullptr && PyDict_Next(options, &at, nullptr, &option) != 0;) {
+    if (!is_plain_argument(option)) return false;
+  }
+  return true;
+}
+
+// Takes a function, a tuple that starts with a Handle, and a dict or None. Returns the function's
+// result, or NotImplemented after a refusal.
+Ref immediately(PyObject* /*module*/, PyObject* const* given, Py_ssize_t count) {
+  if (count != 3 || !PyTuple_CheckExact(given[1]) || Py_SIZE(given[1]) == 0)
+    fail(PyExc_TypeError, "expected a function, its arguments and its options");
+  PyObject* const options = PyDict_CheckExact(given[2]) ? given[2] : nullptr;
+  const Handle& handle = checked_handle_of(PyTuple_GetItem(given[1], 0));
+  Slice& current = slice;
+  if (current.long_calls > kSliceLength || handle.codec.decode_hook.get() != nullptr ||
+      Call::is_nested() || !are_plain_arguments(given[1], options)) {
+    return Ref::to(Py_NotImplemented);
+  }
+  const SliceClock::time_point start = SliceClock::now();
+  const Handle* const outer = std::exchange(immediate_handle, &handle);
+  PyObject* const result = PyObject_Call(given[0], given[1], options);
+  immediate_handle = outer;
+  if (const auto time = SliceClock::now() - start; time > kLongCall) current.long_calls += time;
+  if (result != nullptr || PyErr_ExceptionMatches(refusal_type) == 0) return Ref(result);
+  PyErr_Clear();
+  return Ref::to(Py_NotImplemented);
+}
+
+Ref is_slice_used_up(PyObject* /*module*/, PyObject* /*none*/) {
+  return Ref::boolean(SliceClock::now() >= slice.end);
+}
+
+Ref slice_number(PyObject* /*module*/, PyObject* /*none*/) {
+  return make_number(slice.number);
+}
+
+// Takes the number from before the caller suspended. Only the first task to resume starts a slice,
+// so all tasks of a turn of the loop share it.
+Ref start_slice(PyObject* /*module*/, PyObject* previous) {
+  if (to_count(previous, "slice") == slice.number)
+    slice = {.end = SliceClock::now() + kSliceLength, .number = slice.number + 1};
+  return Ref::none();
+}
+
+}  // namespace
+
+void refuse_immediate() {
+  PyErr_SetNone(refusal_type);
+  throw PythonError();
+}
+
+void require_worker_thread(const Codec& codec) {
+  if (immediate_handle != nullptr && &immediate_handle->codec == &codec) refuse_immediate();
+}
+
+Methods immediate_functions() {
+  // Not an Exception, so that the package's handlers let it pass.
+  refusal_type =
+      Ref(PyErr_NewException("ashlar._native.Refusal", PyExc_BaseException, nullptr)).release();
+  return {method<immediately>("immediately", METH_FASTCALL),
+          method<is_slice_used_up>("is_slice_used_up", METH_NOARGS),
+          method<slice_number>("slice_number", METH_NOARGS),
+          method<start_slice>("start_slice", METH_O)};
+}
+
+}  // namespace ashlar::python
