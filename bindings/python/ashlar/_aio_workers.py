@@ -10,9 +10,9 @@ import os
 import sys
 import threading
 from collections.abc import Callable, Coroutine, Generator
-from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Concatenate, Generic, Literal, ParamSpec, TypeVar
 
+from ._aio_threads import Job, Threads
 from ._native import Cancellation, immediately, is_slice_used_up, slice_number, start_slice
 
 P = ParamSpec("P")
@@ -23,13 +23,13 @@ Writes = Literal["data", "indexes"] | None
 # For the future of each write that a thread is running: its process, what it changes, and a lock
 # that the thread holds until the write has ended.
 RunningWrites = dict["asyncio.Future[None]", tuple[int, Writes, "threading.Lock"]]
-# It raises no exception, and may return what to call once it no longer counts as pending.
-Job = Callable[[], Callable[[], object] | None]
 
 
 def post(loop: asyncio.AbstractEventLoop, callback: Callable[..., object], *arguments: Any) -> None:
-    with contextlib.suppress(RuntimeError):  # the loop is closed, so nothing waits
+    try:
         loop.call_soon_threadsafe(callback, *arguments)
+    except RuntimeError:
+        pass  # the loop is closed, so nothing waits
 
 
 def wake(future: asyncio.Future[None], results: list[Any]) -> None:
@@ -113,7 +113,7 @@ class Runner:
             except BaseException as error:
                 if not finished.cancelled():
                     errors.append(error)
-            return lambda: post(loop, wake, finished, results)
+            return functools.partial(post, loop, wake, finished, results)
 
         number = slice_number()
         self.submit(job)
@@ -155,17 +155,17 @@ class Pool(Runner):
 
     def __init__(self, threads: int, running_writes: RunningWrites | None = None) -> None:
         self.running_writes = {} if running_writes is None else running_writes
-        self._threads = threads
-        self._executors: dict[int, ThreadPoolExecutor] = {}  # by process
+        self._limit = threads
+        self._threads: dict[int, Threads] = {}  # by process
 
     def submit(self, job: Job) -> None:
-        if (executor := self._executors.get(os.getpid())) is None:
-            executor = self._executors[os.getpid()] = ThreadPoolExecutor(self._threads, "ashlar")
-        executor.submit(lambda: (then := job()) and then())
+        if (threads := self._threads.get(os.getpid())) is None:
+            threads = self._threads[os.getpid()] = Threads(self._limit)
+        threads.submit(job)
 
     def stop(self) -> None:
-        """The threads of a dropped executor end after its last job."""
-        self._executors.pop(os.getpid(), None)
+        """The threads end after the last job."""
+        self._threads.pop(os.getpid(), None)
 
 
 class SerialQueue(Runner):

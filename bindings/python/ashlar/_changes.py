@@ -1,20 +1,20 @@
 """The change feed."""
 from __future__ import annotations
 
-import functools
 import math
 import threading
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal, TypeAlias, TypeVar
 
 from ._errors import BusyError, ClosedError
-from ._native import Feed, Handle
+from ._native import Feed, decode
 from ._records import EPOCH
 from ._types import Decoding, Duration, seconds
 
+T = TypeVar("T")
 Kind: TypeAlias = Literal["set", "delete", "delete_range", "collection", "piece"]
 # Change::Kind in ashlar/changes.h.
 KINDS: tuple[Kind, ...] = ("set", "delete", "delete_range", "collection", "piece")
@@ -38,14 +38,14 @@ class Change:
     size: int | None = None  # of a piece's whole value
     _decoding: Decoding = field(default=(None, None), repr=False, compare=False)
 
-    @functools.cached_property
+    @property
     def value(self) -> Any:
         """The value of a set, or None. A value that is not JSON raises DecodeError."""
         if self.raw_value is None or self.kind == "piece":
             return None
-        decoder: Handle[str, Any] = Handle()
-        decoder._set_hooks(None, *self._decoding)
-        return decoder._decode(self.key, self.raw_value, True)
+        if "_value" not in (members := self.__dict__):
+            members["_value"] = decode(self.key, self.raw_value, *self._decoding)
+        return members["_value"]
 
 
 @dataclass(frozen=True)
@@ -59,9 +59,16 @@ class ChangeSet:
     more: bool = False  # the next ChangeSet continues this commit
 
 
-def expiry_time(milliseconds: int) -> datetime | None:
+def record(kind: type[T], members: dict[str, Any]) -> T:
+    """Several times faster than the __init__ of a frozen dataclass. Defaults may be left out."""
+    made = object.__new__(kind)
+    made.__dict__.update(members)
+    return made
+
+
+def expiry_time(milliseconds: int) -> datetime:
     try:
-        return EPOCH + timedelta(milliseconds=milliseconds) if milliseconds else None
+        return EPOCH + timedelta(milliseconds=milliseconds)
     except OverflowError:  # other clients can set an expiry after the year 9999
         return datetime.max.replace(tzinfo=timezone.utc)
 
@@ -117,26 +124,35 @@ class ChangeFeed(Iterator[ChangeSet]):
         if self._reading.locked():
             raise BusyError("the change feed is already being read")
         with self._reading:
+            # Most commits of a busy feed are at hand.
+            if timeout is None and (commit := self._next(0)) is not None:
+                return commit
             for wait in waits(timeout):
-                if (feed := self._feed) is None:
-                    break
-                fields = feed.next(self._token, math.ceil(wait * 1000))
-                commit = None if fields is None else self._commit(*fields)
-                self._token = feed.token()
-                if commit is not None:
+                if (commit := self._next(wait)) is not None or self._feed is None:
                     return commit
         return None
 
-    def _commit(self, sequence: int, time_us: int, token: str,
-                changes: list[tuple[int, str, bytes, int, int, int]], more: int) -> ChangeSet:
-        return ChangeSet(sequence, EPOCH + timedelta(microseconds=time_us), token,
-                         [self._change(*fields) for fields in changes], bool(more))
+    def _next(self, wait: float) -> ChangeSet | None:
+        if (feed := self._feed) is None:
+            return None
+        commit = None
+        if (fields := feed.next(self._token, math.ceil(wait * 1000))) is not None:
+            sequence, time_us, token, changes, more = fields
+            commit = record(ChangeSet, {
+                "sequence": sequence, "time": EPOCH + timedelta(0, 0, time_us), "token": token,
+                "changes": list(map(self._change, changes)), "more": bool(more)})
+        self._token = feed.token()
+        return commit
 
-    def _change(self, number: int, key: str, value: bytes, expires_at_ms: int, offset: int,
-                size: int) -> Change:
-        if (kind := KINDS[number]) == "delete_range":
-            return Change(kind, key, stop=value.decode("utf-8", "surrogateescape") or None)
-        if kind == "piece":
-            return Change(kind, key, value, None, expiry_time(expires_at_ms), offset, size)
-        return Change(kind, key, value if kind == "set" else None, None, expiry_time(expires_at_ms),
-                      _decoding=self._decoding)
+    def _change(self, fields: tuple[int, str, bytes, int, int, int]) -> Change:
+        number, key, value, expires_at_ms, offset, size = fields
+        members: dict[str, Any] = {"kind": (kind := KINDS[number]), "key": key}
+        if kind == "set":
+            members["raw_value"], members["_decoding"] = value, self._decoding
+        elif kind == "piece":
+            members.update(raw_value=value, offset=offset, size=size)
+        elif kind == "delete_range":
+            members["stop"] = value.decode("utf-8", "surrogateescape") or None
+        if expires_at_ms and kind != "delete_range":
+            members["expires_at"] = expiry_time(expires_at_ms)
+        return record(Change, members)

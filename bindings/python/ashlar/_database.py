@@ -359,7 +359,7 @@ class Database(Documents):
         """
         self._require_no_transaction("create_index")
         self._create_index(name, prefix, ordered_paths(fields), flag("unique", unique),
-                           flag("sparse", sparse), self._text(where), collation, flag("wait", wait),
+                           flag("sparse", sparse), where, collation, flag("wait", wait),
                            flag("exist_ok", exist_ok))
 
     def drop_index(self, name: str) -> None:

@@ -1,4 +1,8 @@
-"""Queries and partial updates of JSON values."""
+"""Queries and partial updates of JSON values.
+
+The extension module takes a query as a tuple, which may end after its second member: prefix, where,
+sort, fields, without, limit, skip, after, plan, collation, upsert and upsert_key.
+"""
 from __future__ import annotations
 
 import collections
@@ -23,11 +27,6 @@ def paths(fields: Fields | None) -> tuple[str, ...]:
     if isinstance(fields, Mapping):
         raise TypeError("fields are a str or a list of str, not a dict")
     return tuple(fields)
-
-
-def selected(fields: Fields | None) -> tuple[str, ...] | None:
-    """None stands for whole documents, and an empty list for no field."""
-    return None if fields is None else paths(fields)
 
 
 def signed(path: str, direction: Direction) -> str:
@@ -57,11 +56,20 @@ def hashable(value: Any) -> Any:
     return tuple(map(hashable, value)) if isinstance(value, list) else value
 
 
+def changing_query(prefix: Key, where: Filter | None, sort: Order | None, limit: int | None,
+                   upsert: bool = False, upsert_key: Key = "") -> tuple[Any, ...]:
+    if where is None or isinstance(where, str) and not where.strip():
+        raise (TypeError if where is None else InvalidArgumentError)(
+            "a filter is required; {} matches every document")
+    return (prefix, where, ordered_paths(sort) or None, None, None, limit, 0, None, "", "",
+            flag("upsert", upsert), upsert_key)
+
+
 def uses_batches(query: tuple[Any, ...], in_batches: bool, job: str | None,
                  progress: object) -> bool:
     if not flag("in_batches", in_batches) and (job is not None or progress is not None):
         raise InvalidArgumentError("job and progress need in_batches=True")
-    if in_batches and query[2:] != ((), None, False, ""):
+    if in_batches and query[2:] != changing_query("", {}, None, None)[2:]:
         raise InvalidArgumentError("in_batches takes no sort, limit or upsert")
     if not isinstance(job, str | None):
         raise TypeError(f"job must be a str, not {type(job).__name__}")
@@ -87,29 +95,16 @@ class Documents(Store[str, Any]):
         view._view(self, True)
         return view
 
-    def _text(self, argument: Filter | None, is_filter: bool = True) -> Key:
-        if argument is None and is_filter:
-            return ""
-        if isinstance(argument, str):
-            return argument
-        if isinstance(argument, (dict, Mapping)):
-            return (self._encode_filter if is_filter else self._encode_update)(dict(argument))
-        raise TypeError(f"expected str or dict, not {type(argument).__name__}")
-
-    def _query(self, prefix: Key | Filter, where: Filter | None, sort: Order | None = None,
-               limit: int | None = None, *others: object) -> tuple[Any, ...]:
-        """The others are upsert, upsert_key, fields, without, skip, after, plan and collation."""
-        if not isinstance(prefix, str) and isinstance(prefix, Mapping):
-            if where is not None:
-                raise TypeError("a query takes one filter, after the key prefix")
-            prefix, where = "", prefix
+    def _order(self, prefix: Key | Filter, sort: Order) -> tuple[str, ...]:
+        """The extension module calls this for a query that has a sort order."""
         order = ordered_paths(sort)
         if self._stores_decimals_as_text:
             self._refuse_decimal_text(prefix, order)
-        return prefix, self._text(where), order, limit, *others
+        return order
 
-    def _refuse_decimal_text(self, prefix: Key, order: tuple[str, ...]) -> None:
+    def _refuse_decimal_text(self, prefix: Key | Filter, order: tuple[str, ...]) -> None:
         """Searches further only if the field's first value is a number in text."""
+        prefix = "" if isinstance(prefix, Mapping) else prefix
         for name in (each.lstrip("+-") for each in order if isinstance(each, str)):
             first = not name.startswith("$") and self.find_one(prefix, {name: {"$ne": None}})
             value = first and self.get_path(first.key, name)
@@ -118,10 +113,6 @@ class Documents(Store[str, Any]):
                 raise InvalidArgumentError(
                     f"{name!r} holds decimals as text, in which 9.50 is above 20; store them with "
                     f"exact_decimals=True, or write {'$.' + name!r} to order them as text")
-
-    def _results_query(self, prefix: Key | Filter, where: Filter | None, sort: Order | None,
-                       limit: int | None, skip: int) -> tuple[Any, ...]:
-        return self._query(prefix, where, sort, limit, False, "", None, (), skip)
 
     def find(self, prefix: Key | Filter = "", where: Filter | None = None, *,
              sort: Order | None = None, limit: int | None = None, skip: int = 0,
@@ -133,28 +124,26 @@ class Documents(Store[str, Any]):
         locale for it. `fields` and `without` select parts of documents. `after` takes an earlier
         cursor's resume_token().
         """
-        return self._find(self._query(prefix, where, sort, limit, False, "", selected(fields),
-                                      paths(without), skip, "" if after is None else after, plan,
-                                      collation))
+        return self._find(
+            (prefix, where, sort, fields, without, limit, skip, after, plan, collation))
 
     def find_one(self, prefix: Key | Filter = "", where: Filter | None = None, *,
                  sort: Order | None = None, fields: Fields | None = None,
                  without: Fields | None = None) -> Pair | None:
         """Return the first pair of find(), which has `key` and `value`, or None."""
-        found = self._find_one(
-            self._query(prefix, where, sort, None, False, "", selected(fields), paths(without)))
-        return None if found is None else Pair(*found)
+        found = self._find_one((prefix, where, sort, fields, without))
+        return None if found is None else tuple.__new__(Pair, found)  # faster than Pair()
 
     def explain(self, prefix: Key | Filter = "", where: Filter | None = None, *,
                 sort: Order | None = None, limit: int | None = None, skip: int = 0,
                 plan: str = "", collation: str = "") -> Explanation:
         """Run find() to its end, and describe the plan and the types of the query's fields."""
-        return Explanation(*self._explain(self._query(
-            prefix, where, sort, limit, False, "", None, (), skip, "", plan, collation)))
+        return Explanation(*self._explain(
+            (prefix, where, sort, None, None, limit, skip, None, plan, collation)))
 
     def count_where(self, prefix: Key | Filter = "", where: Filter | None = None) -> int:
         """Return the number of documents that match."""
-        return self._count_where(self._query(prefix, where))
+        return self._count_where((prefix, where))
 
     def count_by(self, prefix: Key, field: str, where: Filter | None = None, *,
                  sort: Order | None = None, limit: int | None = None,
@@ -165,8 +154,7 @@ class Documents(Store[str, Any]):
         `sort="-count", limit=10` gives the ten most common values.
         """
         counts: collections.Counter[Any] = collections.Counter()
-        query = self._results_query(prefix, where, sort, limit, skip)
-        for value, count in self._count_by(query, field):
+        for value, count in self._count_by((prefix, where, sort, None, None, limit, skip), field):
             value = value if isinstance(value, str) else hashable(value)
             counts[value] = counts.get(value, 0) + count  # in Python, True is 1
         return counts
@@ -174,7 +162,7 @@ class Documents(Store[str, Any]):
     def distinct(self, prefix: Key, field: str, where: Filter | None = None, *,
                  sort: Order | None = None, limit: int | None = None, skip: int = 0) -> Cursor[Any]:
         """Iterate over the different values of a field, in order."""
-        return self._distinct(self._results_query(prefix, where, sort, limit, skip), field)
+        return self._distinct((prefix, where, sort, None, None, limit, skip), field)
 
     def group(self, prefix: Key | Filter = "", where: Filter | None = None, *,
               by: Fields | None = None, sum: Fields | None = None, avg: Fields | None = None,
@@ -187,9 +175,8 @@ class Documents(Store[str, Any]):
         wanted = {SUM: sum, AVERAGE: avg, MINIMUM: min, MAXIMUM: max}
         aggregates = [(kind, path) for kind in wanted for path in paths(wanted[kind])]
         if self._stores_decimals_as_text:
-            self._refuse_decimal_text("" if isinstance(prefix, Mapping) else prefix,
-                                      paths(min) + paths(max))
-        return self._group(self._results_query(prefix, where, sort, limit, skip), paths(by),
+            self._refuse_decimal_text(prefix, paths(min) + paths(max))
+        return self._group((prefix, where, sort, None, None, limit, skip), paths(by),
                            ((COUNT, ""), *aggregates))
 
     def update_where(self, prefix: Key, where: Filter, update: str | Mapping[str, Any], *,
@@ -205,18 +192,17 @@ class Documents(Store[str, Any]):
         interruption the same call resumes. A `job` with a name is remembered, and never runs twice.
         `progress` gets the number changed so far; an exception from it stops the job.
         """
-        query = self._changing_query(prefix, where, sort, limit, upsert, upsert_key)
-        text = self._text(update, is_filter=False)
+        query = changing_query(prefix, where, sort, limit, upsert, upsert_key)
         if uses_batches(query, in_batches, job, progress):
-            return self._change_in_batches(query, text, job or "", progress)
-        return self._update_where(query, text)
+            return self._change_in_batches(query, False, update, job or "", progress)
+        return self._update_where(query, update)
 
     def update_one(self, prefix: Key, where: Filter, update: str | Mapping[str, Any], *,
                    sort: Order | None = None, upsert: bool = False,
                    upsert_key: Key = "") -> Pair | None:
         """Change the first match atomically, and return its new pair, or None."""
-        query = self._changing_query(prefix, where, sort, None, upsert, upsert_key)
-        found = self._update_one(query, self._text(update, is_filter=False))
+        query = changing_query(prefix, where, sort, None, upsert, upsert_key)
+        found = self._update_one(query, update)
         return None if found is None else Pair(*found)
 
     def delete_where(self, prefix: Key, where: Filter, *, sort: Order | None = None,
@@ -226,18 +212,10 @@ class Documents(Store[str, Any]):
 
         The last three arguments are those of update_where().
         """
-        query = self._changing_query(prefix, where, sort, limit)
+        query = changing_query(prefix, where, sort, limit)
         if uses_batches(query, in_batches, job, progress):
-            return self._change_in_batches(query, None, job or "", progress)
+            return self._change_in_batches(query, True, None, job or "", progress)
         return self._delete_where(query)
-
-    def _changing_query(self, prefix: Key, where: Filter | None, sort: Order | None,
-                        limit: int | None, upsert: bool = False,
-                        upsert_key: Key = "") -> tuple[Any, ...]:
-        if where is None or isinstance(where, str) and not where.strip():
-            raise (TypeError if where is None else InvalidArgumentError)(
-                "a filter is required; {} matches every document")
-        return self._query(prefix, where, sort, limit, flag("upsert", upsert), upsert_key)
 
     def get_path(self, key: Key, path: str, default: Any = None) -> Any:
         """Return the part of a document at a path such as "address.city", or `default`."""
@@ -249,4 +227,4 @@ class Documents(Store[str, Any]):
 
         With `upsert`, an absent key counts as {}, and gets the `ttl`.
         """
-        self._patch(key, self._text(update, is_filter=False), flag("upsert", upsert), ttl)
+        self._patch(key, update, flag("upsert", upsert), ttl)

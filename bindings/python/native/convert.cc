@@ -90,6 +90,38 @@ std::vector<IndexField> to_fields(PyObject* list) {
   return fields;
 }
 
+bool is_mapping(PyObject* object) {
+  if (PyDict_CheckExact(object)) return true;
+  if (PyUnicode_CheckExact(object) || PyBytes_CheckExact(object) || PyList_CheckExact(object) ||
+      PyTuple_CheckExact(object))
+    return false;
+  const Ref classes(PyImport_ImportModule("collections.abc"));
+  const int is_instance =
+      PyObject_IsInstance(object, Ref(PyObject_GetAttrString(classes.get(), "Mapping")).get());
+  check(is_instance);
+  return is_instance != 0;
+}
+
+std::vector<std::string> to_paths(PyObject* fields) {
+  if (fields == Py_None) return {};
+  if (PyUnicode_Check(fields)) return {to_string(fields)};
+  if (is_mapping(fields)) fail(PyExc_TypeError, "fields are a str or a list of str, not a dict");
+  return to_strings(fields);
+}
+
+std::string to_json_text(PyObject* argument, const Codec& codec, Purpose purpose) {
+  if (argument == Py_None && purpose == Purpose::kFilter) return {};
+  if (PyUnicode_Check(argument)) return to_string(argument);
+  if (!is_mapping(argument))
+    fail(PyExc_TypeError, "expected str or dict, not %U", type_name(argument).get());
+  const Ref dict = PyDict_CheckExact(argument)
+                       ? Ref::to(argument)
+                       : call_function(reinterpret_cast<PyObject*>(&PyDict_Type), argument);
+  Buffer json;
+  encode_json(dict.get(), codec, &json.text, purpose);
+  return json.text;
+}
+
 uint64_t to_count(PyObject* count, const char* name) {
   if (count == Py_None) return UINT64_MAX;
   require_integer(count, name);

@@ -66,6 +66,11 @@ class Buffer {
 std::string to_string(PyObject* text);
 std::vector<std::string> to_strings(PyObject* list);
 std::vector<IndexField> to_fields(PyObject* list);
+// One field, or a list of fields. None is an empty list.
+std::vector<std::string> to_paths(PyObject* fields);
+// A filter or an update, from text or a mapping. None is the empty filter.
+std::string to_json_text(PyObject* argument, const Codec& codec, Purpose purpose);
+bool is_mapping(PyObject* object);
 // Refuses a bool too.
 void require_integer(PyObject* number, const char* name);
 // A natural number; None is UINT64_MAX.

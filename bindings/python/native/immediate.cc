@@ -1,5 +1,7 @@
 #include "immediate.h"
 
+#include <thread>
+
 #include "handle.h"
 
 namespace ashlar::python {
@@ -11,6 +13,10 @@ constexpr std::chrono::milliseconds kSliceLength{1};
 // Each task makes one call before it yields. Many tasks with long calls would add up to a long turn
 // of the loop, so once such calls have taken kSliceLength, the rest go to worker threads.
 constexpr std::chrono::microseconds kLongCall{60};
+// A busy loop releases the GIL in each turn, too briefly for a waiting thread to wake and take it,
+// and too often for that thread to demand it.
+constexpr uint64_t kSlicesBetweenPauses = 4;
+constexpr std::chrono::microseconds kPauseForOtherThreads{20};
 // A longer list or dict of arguments takes too long to convert.
 constexpr Py_ssize_t kMaximumImmediateItems = 256;
 
@@ -78,8 +84,14 @@ Ref slice_number(PyObject* /*module*/, PyObject* /*none*/) {
 // Takes the number from before the caller suspended. Only the first task to resume starts a slice,
 // so all tasks of a turn of the loop share it.
 Ref start_slice(PyObject* /*module*/, PyObject* previous) {
-  if (to_count(previous, "slice") == slice.number)
-    slice = {.end = SliceClock::now() + kSliceLength, .number = slice.number + 1};
+  if (to_count(previous, "slice") != slice.number) return Ref::none();
+  const SliceClock::time_point now = SliceClock::now();
+  const bool is_busy = now >= slice.end && now < slice.end + kSliceLength;
+  slice = {.end = now + kSliceLength, .number = slice.number + 1};
+  if (is_busy && slice.number % kSlicesBetweenPauses == 0 && has_other_threads()) {
+    const WithoutGil unlocked;
+    std::this_thread::sleep_for(kPauseForOtherThreads);
+  }
   return Ref::none();
 }
 

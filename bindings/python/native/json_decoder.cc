@@ -3,6 +3,7 @@
 #include <bit>
 #include <charconv>
 #include <cstring>
+#include <limits>
 
 #include "json.h"
 
@@ -23,23 +24,35 @@ Ref ascii_string(std::string_view ascii) {
   return Ref(PyUnicode_DecodeASCII(ascii.data(), static_cast<Py_ssize_t>(ascii.size()), nullptr));
 }
 
-// Documents repeat their member names. Reusing the str saves allocating and hashing it.
-Ref cached_name(std::string_view ascii) {
-  struct Name {
-    PyObject* string = nullptr;
-    std::string_view text;  // points into `string`
-  };
-  static std::array<Name, 512> names{};
-  if (ascii.size() > kMaximumCachedNameBytes) return ascii_string(ascii);
+// Documents repeat their member names, mostly in the same order. Reusing the str saves allocating
+// and hashing it, and a right guess of the next name also saves scanning it.
+struct CachedName {
+  // Whether the text from `at` on is the name in quotes, and a colon.
+  bool is_at(const char* at, const char* end) const {
+    return static_cast<std::size_t>(end - at) >= size && std::memcmp(at, quoted.data(), size) == 0;
+  }
+
+  PyObject* string = nullptr;
+  // The guesses for the next member, and for the first member of an object in this one's value.
+  CachedName* next = nullptr;
+  CachedName* first_inner = nullptr;
+  std::size_t size = 0;
+  std::array<char, kMaximumCachedNameBytes + 3> quoted{};
+};
+
+CachedName& cached_name(std::string_view ascii) {
+  static constinit std::array<CachedName, 512> names{};
   std::size_t hash = 0;
   for (const char byte : ascii) hash = hash * 31 + static_cast<unsigned char>(byte);
-  Name& name = names[hash % names.size()];
-  if (name.string == nullptr || ascii != name.text) {
-    Ref fresh = ascii_string(ascii);
-    name.text = utf8_of(fresh.get()).value_or("");
-    Py_XDECREF(std::exchange(name.string, fresh.release()));
+  CachedName& name = names[hash % names.size()];
+  if (name.string == nullptr || ascii != std::string_view(&name.quoted[1], name.size - 3)) {
+    Py_XDECREF(std::exchange(name.string, ascii_string(ascii).release()));
+    name.size = ascii.size() + 3;
+    name.quoted.fill('"');
+    ascii.copy(&name.quoted[1], ascii.size());
+    name.quoted[name.size - 1] = ':';
   }
-  return Ref::to(name.string);
+  return name;
 }
 
 Ref natural_number(std::string_view digits) {
@@ -66,7 +79,8 @@ class Decoder {
         decimal_type_(codec.decimal_type.get()) {}
 
   Ref document() {
-    Ref result = value(0);
+    static constinit CachedName* first_name = nullptr;
+    Ref result = value(0, &first_name);
     skip_space();
     if (at_ != end_) refuse("text after the value");
     return result;
@@ -99,11 +113,12 @@ class Decoder {
     return take(wanted);
   }
 
-  Ref value(int depth) {
-    if (take_token('"')) return string(ascii_string);
+  // `guess` holds the guess for the first name of an object, and is corrected.
+  [[gnu::always_inline]] Ref value(int depth, CachedName** guess) {
+    if (take_token('"')) return string();
     if (peek() == '-' || is_digit(peek())) return number();
-    if (take('{')) return through_hook(object(deeper(depth)));
-    if (take('[')) return array(deeper(depth));
+    if (take('{')) return through_hook(object(deeper(depth), guess));
+    if (take('[')) return array(deeper(depth), guess);
     if (take("true")) return Ref::boolean(true);
     if (take("false")) return Ref::boolean(false);
     if (take("null")) return Ref::none();
@@ -119,27 +134,49 @@ class Decoder {
     return depth + 1;
   }
 
-  Ref array(int depth) {
+  [[gnu::noinline]] Ref array(int depth, CachedName** guess) {
     Ref list(PyList_New(0));
     if (take_token(']')) return list;
     do {
-      check(PyList_Append(list.get(), value(depth).get()));
+      check(PyList_Append(list.get(), value(depth, guess).get()));
     } while (take_token(','));
     if (!take(']')) refuse("expected ',' or ']'");
     return list;
   }
 
-  Ref object(int depth) {
+  [[gnu::noinline]] Ref object(int depth, CachedName** guess) {
     Ref dict(PyDict_New());
     if (take_token('}')) return dict;
     do {
-      if (!take_token('"')) refuse("expected a name");
-      const Ref name = string(cached_name);
-      if (!take_token(':')) refuse("expected ':'");
-      check(PyDict_SetItem(dict.get(), name.get(), value(depth).get()));
+      CachedName* known = *guess;
+      Ref name;
+      if (known != nullptr && known->is_at(at_, end_)) {
+        at_ += known->size;
+        name = Ref::to(known->string);
+      } else {
+        name = member_name(&known);
+        if (known != nullptr) *guess = known;
+      }
+      if (known != nullptr) guess = &known->next;
+      const Ref member = value(depth, known != nullptr ? &known->first_inner : guess);
+      check(PyDict_SetItem(dict.get(), name.get(), member.get()));
     } while (take_token(','));
     if (!take('}')) refuse("expected ',' or '}'");
     return dict;
+  }
+
+  // Also takes the colon. Sets `known` to null for a name that is not cached.
+  [[gnu::noinline]] Ref member_name(CachedName** known) {
+    if (!take_token('"')) refuse("expected a name");
+    const char* const start = at_;
+    bool is_ascii = true;
+    const std::string_view run = take_unescaped(&is_ascii);
+    const bool is_cached = is_ascii && run.size() <= kMaximumCachedNameBytes && take('"');
+    *known = is_cached ? &cached_name(run) : nullptr;
+    if (!is_cached) at_ = start;
+    Ref name = is_cached ? Ref::to((*known)->string) : string();
+    if (!take_token(':')) refuse("expected ':'");
+    return name;
   }
 
   static bool is_digit(char byte) { return byte >= '0' && byte <= '9'; }
@@ -148,7 +185,19 @@ class Decoder {
     while (is_digit(peek())) ++at_;
   }
 
-  Ref number() {
+  [[gnu::always_inline]] Ref number() {
+    constexpr std::ptrdiff_t kSafeDigits = std::numeric_limits<long long>::digits10;
+    const char* const last = at_ + std::min(end_ - at_ - 1, kSafeDigits);
+    const char* at = at_;
+    long long natural = 0;
+    for (; at != last && is_digit(*at); ++at) natural = natural * 10 + (*at - '0');
+    const bool is_small_member = at != at_ && (*at == ',' || *at == '}' || *at == ']');
+    if (!is_small_member || (*at_ == '0' && at != at_ + 1)) return any_number();
+    at_ = at;
+    return Ref(PyLong_FromLongLong(natural));
+  }
+
+  Ref any_number() {
     const char* const start = at_;
     take('-');
     if (!take('0')) take_digits();
@@ -181,10 +230,10 @@ class Decoder {
   }
 
   // Starts after the opening quote.
-  Ref string(Ref (*from_ascii)(std::string_view)) {
+  [[gnu::always_inline]] Ref string() {
     bool is_ascii = true;
     const std::string_view run = take_unescaped(&is_ascii);
-    if (take('"')) return is_ascii ? from_ascii(run) : from_utf8(run);
+    if (take('"')) return is_ascii ? ascii_string(run) : from_utf8(run);
     return escaped_string(run, is_ascii);
   }
 
@@ -201,7 +250,7 @@ class Decoder {
     return Ref(PyUnicode_FromWideChar(characters.data(), std::ssize(characters)));
   }
 
-  std::string_view take_unescaped(bool* is_ascii) {
+  [[gnu::always_inline]] std::string_view take_unescaped(bool* is_ascii) {
     const char* const start = at_;
     const char* at = start;
     unsigned seen = 0;

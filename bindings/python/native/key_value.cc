@@ -107,11 +107,10 @@ int assign_item(PyObject* self, PyObject* key, PyObject* value) {
   return 0;
 }
 
-template <Purpose Use>
 Ref encode_value(PyObject* self, PyObject* value) {
   if (handle_of(self).codec.raw) return make_bytes(Bytes::of_value(value).view());
   Buffer json;
-  encode_json(value, handle_of(self).codec, &json.text, Use);
+  encode_json(value, handle_of(self).codec, &json.text);
   return make_bytes(json.text);
 }
 
@@ -315,9 +314,7 @@ Methods key_value_methods() {
       method<del>("delete", kFast,
                   "delete($self, key, durability=None)\n--\n\nDelete the key, if it exists."),
       method<exists>("exists", kFast, "exists($self, key)\n--\n\nReturn whether the key exists."),
-      method<encode_value<Purpose::kValue>>("_encode", METH_O),
-      method<encode_value<Purpose::kFilter>>("_encode_filter", METH_O),
-      method<encode_value<Purpose::kUpdate>>("_encode_update", METH_O),
+      method<encode_value>("_encode", METH_O),
       method<check_ttl>("_check_ttl", METH_O),
       method<decode_value>("_decode"),
       method<get_bytes>("_get_bytes", METH_O),

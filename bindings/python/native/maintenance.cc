@@ -50,7 +50,7 @@ Ref create_index(PyObject* self, PyObject* arguments) {
                              .fields = to_fields(fields),
                              .unique = unique != 0,
                              .sparse = sparse != 0,
-                             .where = to_string(where),
+                             .where = to_json_text(where, handle_of(self).codec, Purpose::kFilter),
                              .collation = to_string(collation),
                              .wait = wait != 0,
                              .exist_ok = exist_ok != 0};

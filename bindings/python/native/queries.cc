@@ -8,28 +8,37 @@
 namespace ashlar::python {
 namespace {
 
-// Converted from the result of Documents._query(), which may lack the last members.
+// Converted from the tuple that _documents.py describes.
 struct Query {
-  explicit Query(PyObject* tuple) {
-    PyObject *prefix_object, *where, *sort, *limit, *skip = Py_None, *fields = nullptr,
-                                                    *without = nullptr;
-    PyObject *after = nullptr, *plan = nullptr, *collation = nullptr, *upsert_key = nullptr;
-    int upsert = 0;
-    if (!PyTuple_Check(tuple)) fail(PyExc_TypeError, "a query must be a tuple");
-    parse(tuple, "OOOO|pOOOOOOO", &prefix_object, &where, &sort, &limit, &upsert, &upsert_key,
-          &fields, &without, &skip, &after, &plan, &collation);
-    prefix = to_string(prefix_object);
-    filter = to_string(where);
-    options.sort = to_fields(sort);
-    options.limit = to_count(limit, "limit");
-    options.upsert = upsert != 0;
-    if (upsert_key != nullptr) options.upsert_key = to_string(upsert_key);
-    if (fields != nullptr && fields != Py_None) options.fields = to_strings(fields);
-    if (without != nullptr) options.without = to_strings(without);
-    if (skip != Py_None) options.skip = to_count(skip, "skip");
-    if (after != nullptr) options.after = to_string(after);
+  Query(PyObject* self, PyObject* tuple) {
+    if (!PyTuple_CheckExact(tuple)) fail(PyExc_TypeError, "a query must be a tuple");
+    std::array<PyObject*, 12> members{};
+    const Py_ssize_t count = std::min(Py_SIZE(tuple), std::ssize(members));
+    for (Py_ssize_t i = 0; i < count; ++i) members[i] = PyTuple_GetItem(tuple, i);
+    auto [keys, where, sort, fields, without, limit, skip, after, plan, collation, upsert,
+          upsert_key] = members;
+    if (where == nullptr) fail(PyExc_TypeError, "a query needs a prefix and a filter");
+    if (!is_mapping(keys)) {
+      prefix = to_string(keys);
+    } else if (std::exchange(where, keys) != Py_None) {
+      fail(PyExc_TypeError, "a query takes one filter, after the key prefix");
+    }
+    const auto is_given = [](PyObject* member) { return member != nullptr && member != Py_None; };
+    if (is_given(sort)) {
+      static PyObject* const name = Ref(PyUnicode_InternFromString("_order")).release();
+      const Ref order(PyObject_GetAttr(self, name));
+      options.sort = to_fields(call_function(order.get(), keys, sort).get());
+    }
+    filter = to_json_text(where, handle_of(self).codec, Purpose::kFilter);
+    if (is_given(fields)) options.fields = to_paths(fields);
+    if (is_given(without)) options.without = to_paths(without);
+    if (is_given(limit)) options.limit = to_count(limit, "limit");
+    if (is_given(skip)) options.skip = to_count(skip, "skip");
+    if (is_given(after)) options.after = to_string(after);
     if (plan != nullptr) options.plan = to_string(plan);
     if (collation != nullptr) options.collation = to_string(collation);
+    options.upsert = upsert == Py_True;
+    if (upsert_key != nullptr) options.upsert_key = to_string(upsert_key);
     options.progress = [](uint64_t) { return keep_going(); };
   }
 
@@ -37,6 +46,10 @@ struct Query {
   std::string filter;
   QueryOptions options;
 };
+
+std::string to_update(PyObject* self, PyObject* update) {
+  return to_json_text(update, handle_of(self).codec, Purpose::kUpdate);
+}
 
 // `tuples` holds (Aggregate::Kind, field).
 std::vector<Aggregate> to_aggregates(PyObject* tuples) {
@@ -56,7 +69,7 @@ Ref run_for_count(PyObject* self, Access access, Work&& work) {
 }
 
 Ref find(PyObject* self, PyObject* tuple) {
-  const Query query(tuple);
+  const Query query(self, tuple);
   return make_iterator(handle_of(self), Shape::kDocuments, [&](auto& in) {
     return in.find(query.prefix, query.filter, query.options);
   });
@@ -70,7 +83,7 @@ Ref make_document(PyObject* self, Result<Document> found) {
 }
 
 Ref find_one(PyObject* self, PyObject* tuple) {
-  const Query query(tuple);
+  const Query query(self, tuple);
   return make_document(self, run(handle_of(self).scope(), [&](auto& in) {
                          return in.find_one(query.prefix, query.filter, query.options);
                        }));
@@ -79,8 +92,8 @@ Ref find_one(PyObject* self, PyObject* tuple) {
 Ref update_one(PyObject* self, PyObject* arguments) {
   PyObject *tuple, *update_object;
   parse(arguments, "OO", &tuple, &update_object);
-  const Query query(tuple);
-  const std::string update = to_string(update_object);
+  const Query query(self, tuple);
+  const std::string update = to_update(self, update_object);
   return make_document(self, run(handle_of(self).scope(Access::kWrite), [&](auto& in) {
                          return in.update_one(query.prefix, query.filter, update, query.options);
                        }));
@@ -90,7 +103,7 @@ Ref update_one(PyObject* self, PyObject* arguments) {
 Ref count_by(PyObject* self, PyObject* arguments) {
   PyObject *tuple, *field_object;
   parse(arguments, "OO", &tuple, &field_object);
-  const Query query(tuple);
+  const Query query(self, tuple);
   const std::string field = to_string(field_object);
   const auto counts = check(run(handle_of(self).scope(), [&](auto& in) {
     return in.count_by(query.prefix, field, query.filter, query.options);
@@ -101,14 +114,14 @@ Ref count_by(PyObject* self, PyObject* arguments) {
 }
 
 Ref count_where(PyObject* self, PyObject* tuple) {
-  const Query query(tuple);
+  const Query query(self, tuple);
   return run_for_count(self, Access::kRead, [&](auto& in) {
     return in.count_where(query.prefix, query.filter, query.options);
   });
 }
 
 Ref delete_where(PyObject* self, PyObject* tuple) {
-  const Query query(tuple);
+  const Query query(self, tuple);
   return run_for_count(self, Access::kWrite, [&](auto& in) {
     return in.delete_where(query.prefix, query.filter, query.options);
   });
@@ -117,8 +130,8 @@ Ref delete_where(PyObject* self, PyObject* tuple) {
 Ref update_where(PyObject* self, PyObject* arguments) {
   PyObject *tuple, *update_object;
   parse(arguments, "OO", &tuple, &update_object);
-  const Query query(tuple);
-  const std::string update = to_string(update_object);
+  const Query query(self, tuple);
+  const std::string update = to_update(self, update_object);
   return run_for_count(self, Access::kWrite, [&](auto& in) {
     return in.update_where(query.prefix, query.filter, update, query.options);
   });
@@ -127,11 +140,11 @@ Ref update_where(PyObject* self, PyObject* arguments) {
 // `progress` runs between the job's steps, because of [PY-1].
 Ref change_in_batches(PyObject* self, PyObject* arguments) {
   PyObject *tuple, *update, *name, *progress;
-  parse(arguments, "OOOO", &tuple, &update, &name, &progress);
-  const Query query(tuple);
+  int deletes;
+  parse(arguments, "OpOOO", &tuple, &deletes, &update, &name, &progress);
+  const Query query(self, tuple);
   BatchJob job(query.prefix, query.filter,
-               update == Py_None ? std::nullopt : std::optional(to_string(update)),
-               to_string(name));
+               deletes ? std::nullopt : std::optional(to_update(self, update)), to_string(name));
   const auto run_step = [&](const auto& step) {
     const Scope scope = handle_of(self).scope();
     if (scope.transaction)
@@ -152,7 +165,7 @@ Ref change_in_batches(PyObject* self, PyObject* arguments) {
 Ref distinct(PyObject* self, PyObject* arguments) {
   PyObject *tuple, *field_object;
   parse(arguments, "OO", &tuple, &field_object);
-  const Query query(tuple);
+  const Query query(self, tuple);
   const std::string field = to_string(field_object);
   return make_iterator(handle_of(self), Shape::kValues, [&](auto& in) {
     return in.distinct(query.prefix, field, query.filter, query.options);
@@ -162,7 +175,7 @@ Ref distinct(PyObject* self, PyObject* arguments) {
 Ref group(PyObject* self, PyObject* arguments) {
   PyObject *tuple, *by, *aggregates;
   parse(arguments, "OOO!", &tuple, &by, &PyTuple_Type, &aggregates);
-  const Query query(tuple);
+  const Query query(self, tuple);
   const Grouping grouping{to_strings(by), to_aggregates(aggregates)};
   return make_iterator(handle_of(self), Shape::kValues, [&](auto& in) {
     return in.group(query.prefix, grouping, query.filter, query.options);
@@ -170,7 +183,7 @@ Ref group(PyObject* self, PyObject* arguments) {
 }
 
 Ref explain(PyObject* self, PyObject* tuple) {
-  const Query query(tuple);
+  const Query query(self, tuple);
   const Explanation plan = check(run(handle_of(self).scope(), [&](auto& in) {
     return in.explain(query.prefix, query.filter, query.options);
   }));
@@ -194,7 +207,7 @@ Ref patch(PyObject* self, PyObject* arguments) {
   const WriteOptions options{.ttl = to_ttl(ttl)};
   const std::string key = to_string(key_object);
   Update update;
-  update.operators(to_string(json)).upsert(upsert != 0);
+  update.operators(to_update(self, json)).upsert(upsert != 0);
   check(handle_of(self).write_briefly(
       [&](auto& in) { return in.update(key, update, options_for(in, options)); }));
   return Ref::none();
@@ -202,6 +215,15 @@ Ref patch(PyObject* self, PyObject* arguments) {
 
 Ref make_id(PyObject* /*module*/, PyObject* /*none*/) {
   return make_str(new_id());
+}
+
+// Takes a key, its JSON text, a decode hook and the type that replaces float.
+Ref decode_text(PyObject* /*module*/, PyObject* arguments) {
+  PyObject *key, *text, *hook, *decimal_type;
+  parse(arguments, "OSOO", &key, &text, &hook, &decimal_type);
+  return decode_json(
+      view_of_bytes(text), Bytes::of_key(key).view(),
+      {.decode_hook = Ref::to_optional(hook), .decimal_type = Ref::to_optional(decimal_type)});
 }
 
 Ref split_words(PyObject* /*module*/, PyObject* text) {
@@ -215,6 +237,7 @@ Methods query_functions() {
       method<make_id>(
           "new_id", METH_NOARGS,
           "new_id()\n--\n\nReturn 24 hexadecimal digits that sort by the time of the call."),
+      method<decode_text>("decode"),
       method<split_words>(
           "words", METH_O,
           "words(text, /)\n--\n\nReturn the words of the text, in lower case and without accents."),
