@@ -1,14 +1,22 @@
 // Node's runner of bench/calls: each call through Ashlar and through node:sqlite.
 //
-//   ASHLAR_NODE_ADDON=… NODE_PATH=… node bench/calling/runner.mjs FOLDER DOCUMENTS_FILE
+//   ASHLAR_NODE_ADDON=… node bench/calling/runner.mjs FOLDER DOCUMENTS_FILE
 //
-// NODE_PATH must lead to abstract-level, as that from `scripts/node_packages bindings/node/test`.
 // It prints "ready", and answers each line "SIDE CALL TIMES SEED" with "CPU_NS CHECKSUM".
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import readline from "node:readline";
 import { DatabaseSync } from "node:sqlite";
-import { connect } from "../../bindings/node/lib/index.mjs";
+
+// Node reads NODE_PATH, which leads to abstract-level, only when it starts.
+if (!process.env.NODE_PATH) {
+  const root = path.resolve(import.meta.dirname, "../..");
+  const NODE_PATH = execFileSync(`${root}/scripts/node_packages`,
+    ["--optional", `${root}/bindings/node/test`], { encoding: "utf8" }).trim();
+  process.execve(process.execPath, process.argv, { ...process.env, NODE_PATH });
+}
+const { connect } = await import("../../bindings/node/lib/index.mjs");
 
 /** @typedef {() => number} Draw Gives the number of the next document. */
 /** @typedef {Record<string, (draw: Draw) => number | Promise<number>>} Calls */

@@ -3,7 +3,6 @@
 
 const fs = require("node:fs/promises");
 const path = require("node:path");
-const { setImmediate: nextTurn, setTimeout: sleep } = require("node:timers/promises");
 const native = require("./native");
 const { choice, failure, folder, invalid, milliseconds, onDisk, text, wholeNumber } =
   require("./arguments");
@@ -11,6 +10,7 @@ const { ChangeFeed } = require("./feed");
 const { kDatabase, outsideView, scopeOf } = require("./joining");
 const { Snapshot, kHandle, requireOpen, whenOpen } = require("./level");
 const { indexOptionsOf } = require("./query");
+const { Retries } = require("./retries");
 const { CONNECTION, ENTRY, OPEN, checkCallbackCount, checkCalls, checkConstructor, checkCount,
   checkOptions } = require("./signatures");
 const { Store, encodeKey, methodsOf } = require("./store");
@@ -65,6 +65,7 @@ class AshlarLevel extends Store {
   static #METHODS = methodsOf(Store, AshlarLevel);
 
   #location;
+  #retries = new Retries();
 
   constructor(location, options) {
     const checked = folder(location, "the location");
@@ -130,35 +131,13 @@ class AshlarLevel extends Store {
     if (typeof body !== "function") throw invalid("the transaction's body must be a function");
     const retries = wholeNumber(options?.retries ?? DEFAULT_RETRIES, "retries");
     const parent = scopeOf(this)?.transaction;
-    if (parent) {
-      // After a conflict, only the outermost body can run again.
-      return whenOpen(this, () => {
-        requireOpen(parent);
-        return new Transaction(this, options, parent)[kRun](undefined, body);
-      });
-    }
-    return whenOpen(this, () => this.#attempt(body, options, retries));
-  }
-
-  // The library decides whether and when the body runs again.
-  async #attempt(body, options, retries) {
-    const attempts = native.createAttempts(this[kHandle], ...settingsOf(options), retries);
-    for (;;) {
-      let result;
-      let hasFailed = false;
-      try {
-        requireOpen(this);
-        result = await new Transaction(this, options)[kRun](attempts, body);
-      } catch (error) {
-        [result, hasFailed] = [error, true];
-      }
-      const microseconds = await native.judgeAttempt(attempts, hasFailed && result?.code === "ASHLAR_CONFLICT");
-      if (microseconds === undefined) {
-        if (hasFailed) throw result;
-        return result;
-      }
-      await (microseconds < 1000 ? nextTurn() : sleep(microseconds / 1000));
-    }
+    const attempt = (attempts) => {
+      requireOpen(parent ?? this);
+      return new Transaction(this, options, parent)[kRun](attempts, body);
+    };
+    // After a conflict, only the outermost body can run again.
+    return whenOpen(this, () => (parent ? attempt()
+      : this.#retries.run(native.createAttempts(this[kHandle], ...settingsOf(options), retries), attempt)));
   }
 
   outside() {

@@ -1,6 +1,7 @@
 // Tells the JavaScript thread of the jobs that other threads have finished.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <memory>
 #include <mutex>
@@ -21,9 +22,10 @@ class Completions {
 
   Completions(Js js, Handler handler) : state_(std::make_shared<State>(handler)) {
     auto owner = std::make_unique<std::shared_ptr<State>>(state_);
+    napi_threadsafe_function function = nullptr;
     check(napi_create_threadsafe_function(js.env, nullptr, nullptr, js.ascii("ashlar"), 0, 1,
-                                          owner.get(), finalize, state_.get(), deliver,
-                                          &state_->function));
+                                          owner.get(), finalize, state_.get(), deliver, &function));
+    state_->function = function;
     std::ignore = owner.release();
   }
   ~Completions() { state_->close(); }
@@ -31,9 +33,8 @@ class Completions {
   Completions& operator=(const Completions&) = delete;
 
   void expect(napi_env env) {
-    const std::lock_guard lock(state_->mutex);
-    if (state_->expected++ == 0 && state_->function != nullptr)
-      napi_ref_threadsafe_function(env, state_->function);
+    napi_threadsafe_function function = state_->function;
+    if (state_->expected++ == 0 && function != nullptr) napi_ref_threadsafe_function(env, function);
   }
 
   void post(void* job) {
@@ -52,12 +53,12 @@ class Completions {
     void close() {
       const std::lock_guard lock(mutex);
       if (function != nullptr)
-        napi_release_threadsafe_function(std::exchange(function, nullptr), napi_tsfn_abort);
+        napi_release_threadsafe_function(function.exchange(nullptr), napi_tsfn_abort);
     }
 
     const Handler handler;
-    std::mutex mutex;
-    napi_threadsafe_function function = nullptr;
+    std::mutex mutex;  // keeps close() from releasing the function during a post()
+    std::atomic<napi_threadsafe_function> function = nullptr;
     std::size_t expected = 0;
   };
 
@@ -69,11 +70,9 @@ class Completions {
   static void deliver(napi_env env, napi_value /*callback*/, void* context, void* job) {
     if (env == nullptr) return;
     State& state = *static_cast<State*>(context);
-    {
-      const std::lock_guard lock(state.mutex);
-      if (state.function == nullptr) return;
-      if (--state.expected == 0) napi_unref_threadsafe_function(env, state.function);
-    }
+    napi_threadsafe_function function = state.function;
+    if (function == nullptr) return;
+    if (--state.expected == 0) napi_unref_threadsafe_function(env, function);
     state.handler(env, napi_ok, job);
   }
 

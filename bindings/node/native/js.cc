@@ -16,6 +16,15 @@ T result_of(Function function, Arguments... arguments) {
   return result;
 }
 
+template <typename Function>
+napi_value string_of(Function create, napi_env env, std::string_view bytes) {
+  napi_value result = nullptr;
+  if (create(env, bytes.data(), bytes.size(), &result) != napi_ok) {
+    require(Status::too_large("the value is too long for a string; use the buffer encoding"));
+  }
+  return result;
+}
+
 // abstract-level's code where it has one.
 const char* error_code(StatusCode code) {
   switch (code) {
@@ -176,16 +185,11 @@ napi_value Js::bigint(int64_t value) const {
 }
 
 napi_value Js::text(std::string_view utf8) const {
-  napi_value result = nullptr;
-  if (napi_create_string_utf8(env, utf8.data(), utf8.size(), &result) != napi_ok) {
-    require(Status::too_large("the value is too long for a string; use the buffer encoding"));
-  }
-  return result;
+  return string_of(napi_create_string_utf8, env, utf8);
 }
 
 napi_value Js::ascii(std::string_view characters) const {
-  return result_of<napi_value>(napi_create_string_latin1, env, characters.data(),
-                               characters.size());
+  return string_of(napi_create_string_latin1, env, characters);
 }
 
 napi_value Js::buffer(std::string_view bytes) const {
@@ -194,9 +198,10 @@ napi_value Js::buffer(std::string_view bytes) const {
 
 napi_value Js::value(std::string_view bytes, bool as_text) const {
   if (!as_text) return buffer(bytes);
+  if (is_ascii(bytes)) return ascii(bytes);
   napi_value result = text(bytes);
   // Decoding replaces what is not UTF-8, so such bytes do not come back from the string.
-  return is_ascii(bytes) || Bytes(Value(env, result)).view() == bytes ? result : buffer(bytes);
+  return Bytes(Value(env, result)).view() == bytes ? result : buffer(bytes);
 }
 
 napi_value Js::object(std::initializer_list<std::pair<const char*, napi_value>> members) const {

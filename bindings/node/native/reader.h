@@ -64,8 +64,8 @@ class Reader {
   const Query& query() const { return query_; }
   // Whether release() may take time.
   bool needs_release() const {
-    return (source_.store->is_connected && !source_.transaction && !has_own_snapshot_) ||
-           has_cursor_;
+    if (pins_late_ && may_pin_) return true;  // pin() may be running
+    return has_cursor_ || (source_.store->is_connected && source_.snapshot && !has_own_snapshot_);
   }
   // Whether its moment is fixed only by pin().
   bool pins_late() const { return pins_late_; }

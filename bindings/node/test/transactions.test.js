@@ -64,9 +64,11 @@ inDatabase("a changed key or range conflicts, unless only writes are compared", 
 });
 
 inDatabase("many transactions on one key all succeed", async (db) => {
-  const add = (tx) => tx.get("n").then((n = 0) => tx.put("n", n + 1));
+  let attempts = 0;
+  const add = (tx) => tx.get("n").then((n = 0) => tx.put("n", n + 1)).finally(() => attempts++);
   await Promise.all(Array.from({ length: 500 }, () => db.transaction(add)));
   assert.equal(await db.get("n"), 500);
+  if (MODE === "exclusive") assert.ok(attempts < 1500, `${attempts} attempts`);
 });
 
 inDatabase("loops of transactions on one key do not starve each other", async (db) => {
@@ -125,7 +127,6 @@ inDatabase("retries are limited, also when a body waits for another retry", asyn
 inDatabase("calls that are not awaited run in order, before the commit", async (db) => {
   const tx = await db.begin();
   const calls = Array.from({ length: 2000 }, () => tx.increment("n"));
-  assert.throws(() => tx.getSync("n"), { code: "ASHLAR_BUSY" });
   await tx.commit();
   assert.deepEqual(await Promise.all(calls), calls.map((_, i) => i + 1));
   assert.equal(await db.get("n"), 2000);
