@@ -88,8 +88,8 @@ foreach(mode guest server gateway)
 endforeach()
 
 # More examples and rounds, more web servers, and packaging from source.
-foreach(name applications asyncio batches batches_at_scale hot_keys json model orders pages
-    processes properties packaging same_bodies same_everywhere)
+foreach(name applications asyncio batches batches_at_scale hot_keys immediate json model
+    orders pages processes properties packaging same_bodies same_everywhere)
   ashlar_pytest(python-${name}-long ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_${name}.py)
   set_tests_properties(python-${name}-long PROPERTIES TIMEOUT 3000 LABELS long
     ENVIRONMENT "${environment};ASHLAR_SCALE=20")

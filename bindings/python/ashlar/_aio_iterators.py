@@ -7,14 +7,14 @@ import functools
 import itertools
 import sys
 import time
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Coroutine
 from typing import Any, TypeVar
 
 from . import _changes, _native
 from ._aio_workers import Opening, Pool, Runner, SerialQueue, Wrapper, yield_to_loop
 from ._changes import ChangeSet
 from ._errors import ClosedError, Error
-from ._native import immediately, is_slice_used_up
+from ._native import is_slice_used_up
 from ._types import Duration, natural
 
 T = TypeVar("T")
@@ -29,33 +29,26 @@ LONGEST_FETCH_SECONDS = 0.002
 class RowBuffer:
     """A blocking cursor, and the rows that it has returned. They outlast a cancelled fetch."""
 
-    cursor: _native.Cursor[Any] | None = None
-    error: Exception | None = None  # it follows the rows
-    has_ended = False
-
     def __init__(self, method: Callable[..., _native.Cursor[Any]], arguments: tuple[Any, ...],
-                 options: dict[str, Any]) -> None:
+                 options: dict[str, Any] | None) -> None:
         """The method opens the cursor, and its first argument is a store."""
+        self.method, self.arguments, self.options = method, arguments, options
+        self.cursor: _native.Cursor[Any] | None = None
         self.rows: collections.deque[Any] = collections.deque()
-        self._opening = method, arguments, options
-
-    def fetch_immediately(self, count: int) -> bool:
-        """Return false after a refusal. That ends a cursor, so only a new one can take the risk."""
-        method, arguments, options = self._opening
-        return immediately(lambda *given, **named: self._read(method(*given, **named), count),
-                           arguments, options) is not NotImplemented
+        self.error: Exception | None = None  # it follows the rows
+        self.has_ended = False
 
     def fetch(self, count: int) -> None:
         if not self.rows and self.error is None and not self.has_ended:
-            self._read(self.open(), count)
+            self.read(self.open(), count)
 
     def open(self) -> _native.Cursor[Any]:
         if self.cursor is None:
-            method, arguments, options = self._opening
-            self.cursor = method(*arguments, **options)
+            self.cursor = self.method(*self.arguments, **self.options or {})
         return self.cursor
 
-    def _read(self, cursor: _native.Cursor[Any], count: int) -> None:
+    def read(self, cursor: _native.Cursor[Any], count: int) -> None:
+        """If the library refuses to answer at once, the buffer stays as it was."""
         is_last = False
         try:
             if count > 0:
@@ -78,11 +71,11 @@ class Cursor(Wrapper, AsyncIterator[T]):
     """The rows of a range or query. Its first read, or `async with`, takes its snapshot."""
 
     _blocking: RowBuffer
-    _is_closed = False
 
     def __init__(self, buffer: RowBuffer, runner: Runner, reads_ahead: bool) -> None:
         super().__init__(buffer, runner)
-        self._is_queued = False
+        self._is_closed = False
+        self._is_queued = False  # the runner is its own queue, because a thread has had a job
         self._reads_ahead = reads_ahead
         self._page_rows = FIRST_PAGE_ROWS if reads_ahead else 1
 
@@ -105,27 +98,18 @@ class Cursor(Wrapper, AsyncIterator[T]):
             await self.close()
 
     async def __anext__(self) -> T:
-        rows = self._blocking.rows
-        if is_slice_used_up():
-            await yield_to_loop()
-        if not rows or self._is_closed:
-            if not await self._fill(self._page_rows):
-                raise StopAsyncIteration
-            if self._reads_ahead:
-                self._page_rows = min(2 * self._page_rows, MAXIMUM_PAGE_ROWS)
-        row: T = rows.popleft()
-        return row
+        rows: collections.deque[T] = self._blocking.rows
+        if (not rows or self._is_closed or is_slice_used_up()) and not await self._fill(None):
+            raise StopAsyncIteration
+        return rows.popleft()
 
     async def to_list(self, length: int | None = None) -> list[T]:
-        """Return the next `length` rows, or all. This is faster than `async for`."""
+        """Return the next `length` rows, or all. In a transaction it beats `async for`."""
         rows: list[Any] = []
         buffered = self._blocking.rows
         wanted = sys.maxsize if length is None else natural("length", length)
         try:
-            if is_slice_used_up():
-                await yield_to_loop()
-            while len(rows) < wanted and await self._fill(
-                    min(wanted - len(rows), MAXIMUM_PAGE_ROWS)):
+            while len(rows) < wanted and await self._fill(wanted - len(rows)):
                 while buffered and len(rows) < wanted:
                     rows.append(buffered.popleft())
         except BaseException:
@@ -157,15 +141,23 @@ class Cursor(Wrapper, AsyncIterator[T]):
             self._runner, self._is_queued = SerialQueue(self._runner), True
         return self._runner
 
-    async def _fetch(self, count: int) -> None:
-        buffer = self._blocking
-        if (buffer.cursor is not None or self._is_queued or not self._runner.is_clear()
-                or not buffer.fetch_immediately(count)):
-            await self._queue().run(functools.partial(buffer.fetch, count))
+    def _fetch(self, count: int) -> Coroutine[Any, Any, None]:
+        def on_thread(*_: object) -> Coroutine[Any, Any, None]:
+            return self._queue().run(functools.partial(buffer.fetch, count))
 
-    async def _fill(self, count: int) -> bool:
-        """Returns whether there is another row."""
         buffer = self._blocking
+        # A refusal ends a blocking cursor, so only one that can be opened again takes the risk.
+        if buffer.cursor is not None or self._is_queued:
+            return on_thread()
+        return self._runner.call(
+            lambda *given, **named: buffer.read(buffer.method(*given, **named), count),
+            buffer.arguments, buffer.options, None, on_thread)
+
+    async def _fill(self, count: int | None) -> bool:
+        """Returns whether there is another row. A count of None stands for the next page."""
+        buffer = self._blocking
+        if buffer.rows and is_slice_used_up():
+            await yield_to_loop()
         while not self._is_closed:
             # A cancelled fetch may still run. It sets these after its last row.
             error, has_ended = buffer.error, buffer.has_ended
@@ -174,7 +166,9 @@ class Cursor(Wrapper, AsyncIterator[T]):
             if error is not None:
                 buffer.error = None
                 raise error
-            await self._fetch(count)
+            await self._fetch(min(count or self._page_rows, MAXIMUM_PAGE_ROWS))
+            if self._reads_ahead:
+                self._page_rows = min(2 * self._page_rows, MAXIMUM_PAGE_ROWS)
         return False
 
 

@@ -280,10 +280,10 @@ class Database(Documents):
         """Return items(prefix), and a feed of exactly the commits that those do not include."""
         def begin() -> tuple[Cursor[tuple[str, Any]], ChangeFeed]:
             items, feed = self._blocking.items_and_changes(prefix)
-            cursor: Cursor[tuple[str, Any]] = Cursor(RowBuffer(lambda: items, (), {}), self._runner,
-                                                     True)
-            cursor._blocking.open()
-            cursor._queue()
+            buffer = RowBuffer(lambda: items, (), None)
+            cursor: Cursor[tuple[str, Any]] = Cursor(buffer, self._runner, True)
+            buffer.open()
+            cursor._queue()  # so that a thread closes it
             return cursor, ChangeFeed(feed)
 
         self._require_no_transaction("items_and_changes")

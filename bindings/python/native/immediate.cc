@@ -40,13 +40,24 @@ bool is_plain_argument(PyObject* argument) {
          PyType_GetSlot(Py_TYPE(argument), Py_tp_iter) == nullptr;
 }
 
+// The elements of a list may be iterated over too, as the pairs of update() are.
+bool has_plain_elements(PyObject* argument) {
+  const bool is_list = PyList_CheckExact(argument);
+  if (!is_list && !PyTuple_CheckExact(argument)) return true;
+  for (Py_ssize_t i = 0; i < Py_SIZE(argument); ++i) {
+    if (!is_plain_argument((is_list ? PyList_GetItem : PyTuple_GetItem)(argument, i))) return false;
+  }
+  return true;
+}
+
 bool are_plain_arguments(PyObject* arguments, PyObject* options) {
   for (Py_ssize_t i = 1; i < Py_SIZE(arguments); ++i) {
-    if (!is_plain_argument(PyTuple_GetItem(arguments, i))) return false;
+    PyObject* const argument = PyTuple_GetItem(arguments, i);
+    if (!is_plain_argument(argument) || !has_plain_elements(argument)) return false;
   }
   PyObject* option = nullptr;
   for (Py_ssize_t at = 0; options != nullptr && PyDict_Next(options, &at, nullptr, &option) != 0;) {
-    if (!is_plain_argument(option)) return false;
+    if (!is_plain_argument(option) || !has_plain_elements(option)) return false;
   }
   return true;
 }
