@@ -9,10 +9,10 @@ namespace {
 
 using std::chrono::microseconds;
 
-// The write turn orders so many rivals. Among more, as with thousands of asynchronous tasks, the
-// pauses must grow with their number.
-constexpr int kOrderedRivals = 16;
-constexpr microseconds kSpreadPerRival{20'000};
+// Thousands of asynchronous tasks may compete, so the range of a pause grows with the number of
+// rivals. Each one adds a step for each conflict, up to the maximum, until their attempts fit.
+constexpr microseconds kSpreadStep{2'000};
+constexpr microseconds kMaximumSpread{20'000};
 
 }  // namespace
 
@@ -31,13 +31,14 @@ std::optional<microseconds> RetryPolicy::after_conflict() {
   if (conflicts_ >= retries_) return std::nullopt;
   if (++conflicts_ == 1 && rivals_ != nullptr) ++*rivals_;
   const microseconds attempt(begun_ns_ != 0 ? (env_.monotonic_ns() - begun_ns_) / 1000 + 1 : 0);
-  const int crowd = rivals_ != nullptr ? std::max(*rivals_ - kOrderedRivals, 0) : 0;
-  spread_ = std::min(std::max(attempt, 2 * spread_), crowd * kSpreadPerRival);
+  const int others = rivals_ != nullptr ? *rivals_ - 1 : 0;
+  spread_ = std::min(std::max(attempt, 2 * spread_),
+                     others * std::min(conflicts_ * kSpreadStep, kMaximumSpread));
   microseconds spread = spread_;
   // Rivals in other processes take as long as this attempt, so an earlier retry would only compete
   // with them for the processors.
   if (is_connected_ && turn_after(conflicts_).count() == 0)
-    spread = std::max(spread, std::min(attempt * (1 << conflicts_), kSpreadPerRival));
+    spread = std::max(spread, std::min(attempt * (1 << conflicts_), kMaximumSpread));
   const microseconds pause = pause_after(conflicts_, env_);
   if (spread.count() == 0) return pause;
   return pause + microseconds(env_.random() % static_cast<uint64_t>(spread.count()));

@@ -55,6 +55,19 @@ def test_a_task_gets_its_turn_while_rivals_occupy_all_threads(db):
     asyncio.run(main())
 
 
+def test_the_pauses_of_a_crowd_of_tasks_keep_their_attempts_few(db):
+    async def add(tx):
+        attempts.append(None)
+        await tx.set("n", await tx.get("n", 0) + 1)
+
+    async def main():
+        await asyncio.gather(*(shared.transact(add, retries=RETRIES) for _ in range(200)))
+
+    attempts, shared = [], ashlar.aio.Database(db)
+    asyncio.run(main())
+    assert db["n"] == 200 and len(attempts) < 200 * 20
+
+
 def test_transact_commits_while_listed_keys_expire_in_each_attempt(db):
     with db.transaction() as tx:
         for number in range(3000):
