@@ -175,8 +175,9 @@ Ref Iteration::read_page(std::size_t count) {
 
 void Iteration::note_token() {
   // The engine's range is on its first document before the caller has seen that.
-  if (source_ == nullptr || !has_yielded_ || tokens_.size() > 0) return;
+  if (is_finished_ || !has_yielded_ || tokens_.size() > 0) return;
   require_open();
+  if (source_ == nullptr) return;
   last_token_ = Call::run(scope_, [&] { return source_->resume_token(); });
 }
 
