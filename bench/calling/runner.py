@@ -94,8 +94,9 @@ async def main(interface: str, folder: Path, file: Path) -> None:
         ours = {"blocking": blocking, "asyncio": AsyncioCalls(ashlar.aio.Database(db))}[interface]
         print("ready", flush=True)
         for side, call, times, seed in map(str.split, sys.stdin):
-            pair: Any = (ours, blocking) if side == "ashlar" else (sqlite, sqlite)
-            print(await answer(*pair, documents, call, int(times), int(seed)), flush=True)
+            arguments = documents, call, int(times), int(seed)
+            print(await (answer(ours, blocking, *arguments) if side == "ashlar"
+                         else answer(sqlite, sqlite, *arguments)), flush=True)
 
 
 if __name__ == "__main__":

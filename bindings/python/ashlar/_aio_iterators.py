@@ -27,7 +27,11 @@ LONGEST_FETCH_SECONDS = 0.002
 
 
 class RowBuffer:
-    """A blocking cursor, and the rows that it has returned. They outlast a cancelled fetch."""
+    """A blocking cursor, and the rows that it has read. They outlast a cancelled fetch.
+
+    A row is decoded when it is taken, which spares the garbage collector a page of live objects.
+    Only a decode hook makes the fetch do that, so that the hook runs on a thread.
+    """
 
     def __init__(self, method: Callable[..., _native.Cursor[Any]], arguments: tuple[Any, ...],
                  options: dict[str, Any] | None) -> None:
@@ -35,11 +39,14 @@ class RowBuffer:
         self.method, self.arguments, self.options = method, arguments, options
         self.cursor: _native.Cursor[Any] | None = None
         self.rows: collections.deque[Any] = collections.deque()
+        self.undecoded = 0  # the cursor has these at hand, after `rows`
         self.error: Exception | None = None  # it follows the rows
         self.has_ended = False
+        self.has_gap = False  # a row after `rows` has failed, so counting back finds no position
 
     def fetch(self, count: int) -> None:
-        if not self.rows and self.error is None and not self.has_ended:
+        if not self.rows and not self.undecoded and self.error is None and not self.has_ended:
+            self.has_gap = False
             self.read(self.open(), count)
 
     def open(self) -> _native.Cursor[Any]:
@@ -49,17 +56,28 @@ class RowBuffer:
 
     def read(self, cursor: _native.Cursor[Any], count: int) -> None:
         """If the library refuses to answer at once, the buffer stays as it was."""
-        is_last = False
+        undecoded, is_last = 0, False
         try:
             if count > 0:
-                count, is_last = cursor._read_page(count)
-                self.rows.extend(itertools.islice(cursor, count))
+                undecoded, is_last, has_hook = cursor._read_page(count)
+                if has_hook:
+                    self.rows.extend(itertools.islice(cursor, undecoded))
+                    undecoded = 0
         except Exception as error:
-            self.error, is_last = error, False
-        self.cursor, self.has_ended = cursor, is_last
+            self.error, undecoded, is_last = error, 0, False
+        self.cursor, self.undecoded, self.has_ended = cursor, undecoded, is_last
+
+    def take(self) -> Any:
+        if self.rows:
+            return self.rows.popleft()
+        try:
+            return next(self.cursor)  # type: ignore[arg-type]
+        finally:
+            self.undecoded -= 1  # only now may another task's fetch use the cursor
 
     def resume_token(self) -> str | None:
-        return self.open()._earlier_token(len(self.rows) + (self.error is not None))
+        unseen = len(self.rows) + (self.error is not None)
+        return self.open()._earlier_token(sys.maxsize if self.has_gap and self.rows else unseen)
 
     def close(self) -> None:
         self.has_ended = True
@@ -98,22 +116,25 @@ class Cursor(Wrapper, AsyncIterator[T]):
             await self.close()
 
     async def __anext__(self) -> T:
-        rows: collections.deque[T] = self._blocking.rows
-        if (not rows or self._is_closed or is_slice_used_up()) and not await self._fill(None):
-            raise StopAsyncIteration
-        return rows.popleft()
+        buffer = self._blocking
+        if not buffer.undecoded or self._is_closed or is_slice_used_up():
+            if not await self._fill(None):
+                raise StopAsyncIteration
+        row: T = buffer.take()
+        return row
 
     async def to_list(self, length: int | None = None) -> list[T]:
         """Return the next `length` rows, or all. In a transaction it beats `async for`."""
         rows: list[Any] = []
-        buffered = self._blocking.rows
+        buffer = self._blocking
         wanted = sys.maxsize if length is None else natural("length", length)
         try:
             while len(rows) < wanted and await self._fill(wanted - len(rows)):
-                while buffered and len(rows) < wanted:
-                    rows.append(buffered.popleft())
+                for _ in range(min(len(buffer.rows) + buffer.undecoded, wanted - len(rows))):
+                    rows.append(buffer.take())
         except BaseException:
-            buffered.extendleft(reversed(rows))  # for the next read
+            buffer.rows.extendleft(reversed(rows))  # for the next read
+            buffer.has_gap |= bool(rows)
             raise
         return rows
 
@@ -156,13 +177,13 @@ class Cursor(Wrapper, AsyncIterator[T]):
     async def _fill(self, count: int | None) -> bool:
         """Returns whether there is another row. A count of None stands for the next page."""
         buffer = self._blocking
-        if buffer.rows and is_slice_used_up():
+        if (buffer.rows or buffer.undecoded) and is_slice_used_up():
             await yield_to_loop()
         while not self._is_closed:
             # A cancelled fetch may still run. It sets these after its last row.
             error, has_ended = buffer.error, buffer.has_ended
-            if buffer.rows or has_ended:
-                return bool(buffer.rows)
+            if (has_rows := bool(buffer.rows or buffer.undecoded)) or has_ended:
+                return has_rows
             if error is not None:
                 buffer.error = None
                 raise error

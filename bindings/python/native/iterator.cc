@@ -170,7 +170,8 @@ Ref Iteration::read_page(std::size_t count) {
   }
   const std::size_t parts = shape_ == Shape::kKeys || shape_ == Shape::kValues ? 1 : 2;
   return make_record(make_number((rows_.size() - rows_.taken()) / parts),
-                     Ref::boolean(source_ == nullptr));
+                     Ref::boolean(source_ == nullptr),
+                     Ref::boolean(codec_.decode_hook.get() != nullptr));
 }
 
 void Iteration::note_token() {

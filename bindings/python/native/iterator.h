@@ -123,7 +123,8 @@ class Iteration final : public Dependent {
   // Returns no reference at the end.
   Ref next();
   // For the asyncio interface. Copies up to `count` rows out of the engine in one call, unless some
-  // are left. Returns how many next() now has at hand, and whether they are the last.
+  // are left. Returns how many next() now has at hand, whether they are the last, and whether
+  // it runs a hook.
   Ref read_page(std::size_t count);
   // The caller has not seen the last `unseen` rows that next() returned from that page.
   Ref resume_token(std::size_t unseen);

@@ -128,10 +128,19 @@ async def test_a_feed_takes_many_commits_in_one_hop(db, hops):
     assert await hops(read) < 50
 
 
+@in_loop
+async def test_tasks_share_a_cursor(db):
+    db.update({f"d:{n:04}": n for n in range(5000)})
+    rows = aio.Database(db).values()
+    parts = await asyncio.gather(listed(rows), rows.to_list(), listed(rows))
+    assert sorted(itertools.chain(*parts)) == list(range(5000))
+
+
+@pytest.mark.parametrize("decode", [None, dict])
 @pytest.mark.parametrize("mode", MODES[:-1])
 @in_loop
-async def test_a_token_follows_the_rows_that_were_yielded(tmp_path, mode):
-    async with filled(tmp_path, mode) as db:
+async def test_a_token_follows_the_rows_that_were_yielded(tmp_path, mode, decode):
+    async with filled(tmp_path, mode, decode=decode) as db:
         for count in 1, 2, 63, 64, 65, 100:
             async with db.find("d:", sort="n") as rows:
                 with pytest.raises(ashlar.InvalidArgumentError, match="read the rows"):
@@ -140,6 +149,18 @@ async def test_a_token_follows_the_rows_that_were_yielded(tmp_path, mode):
             rest = db.find("d:", sort="n", after=await rows.resume_token())
             assert await listed(rest) == ENTRIES[count:]
             assert (await rest.resume_token() is None) == (count == 100)
+
+
+@in_loop
+async def test_no_token_skips_the_rows_before_a_failed_one(tmp_path):
+    async with filled(tmp_path, "memory", decode=lambda row: 1 / (row["n"] - 5)) as db:
+        rows = db.find("d:")
+        with pytest.raises(ZeroDivisionError):
+            await rows.to_list()
+        with pytest.raises(ashlar.AbortedError, match="no resume token"):
+            await rows.resume_token()
+        assert len(await rows.to_list(7)) == 7
+        assert (await anext(db.find("d:", after=await rows.resume_token())))[0] == "d:008"
 
 
 @pytest.mark.parametrize("mode", ["exclusive", "holder", "guest"])
