@@ -65,7 +65,8 @@ const nextWrites = (count) => toWrite.splice(-count);
 async function ashlarCalls() {
   const db = await connect(path.join(folder, "ashlar"),
     { valueEncoding: "json", durability: "process" });
-  const putAll = (users) => db.batch(users.map((value) => ({ type: "put", key: keyOf(value.id), value })));
+  const putAll = (users) =>
+    db.batch(users.map((value) => ({ type: "put", key: keyOf(value.id), value })));
   await db.createIndex("email", { prefix: PREFIX, fields: ["email"], unique: true });
   await db.createIndex("city_score", { prefix: PREFIX, fields: ["city", "score"] });
   for (let i = 0; i < total; i += LOAD_WRITES) {
@@ -151,8 +152,10 @@ function sqliteCalls(db) {
   const get = sql("SELECT doc FROM users WHERE key = ?");
   const getMany = sql(`SELECT doc FROM users WHERE key = ?${
     " UNION ALL SELECT doc FROM users WHERE key = ?".repeat(MANY_KEYS - 1)}`);
-  const set = sql("INSERT INTO users VALUES (?, ?) ON CONFLICT (key) DO UPDATE SET doc = excluded.doc");
-  const patch = sql("UPDATE users SET doc = json_set(doc, '$.visits', doc ->> 'visits' + 1) WHERE key = ?");
+  const set =
+    sql("INSERT INTO users VALUES (?, ?) ON CONFLICT (key) DO UPDATE SET doc = excluded.doc");
+  const patch =
+    sql("UPDATE users SET doc = json_set(doc, '$.visits', doc ->> 'visits' + 1) WHERE key = ?");
   const findOne = sql("SELECT key, doc FROM users WHERE doc ->> 'email' = ?");
   const page = sql(`SELECT key, doc FROM users WHERE doc ->> 'city' = ?
     ORDER BY doc ->> 'score' DESC LIMIT ${PAGE_ROWS}`);

@@ -74,7 +74,8 @@ class Column {
 
 /** @type {(chunk: native.Chunk, keyFormat: number, valueFormat: number) => [Column, Column]} */
 const columnsOf = (chunk, keyFormat, valueFormat) =>
-  [new Column(keyFormat, chunk[1], chunk[0], 0), new Column(valueFormat, chunk[2], chunk[0], ENDS_BYTES / 2)];
+  [new Column(keyFormat, chunk[1], chunk[0], 0),
+    new Column(valueFormat, chunk[2], chunk[0], ENDS_BYTES / 2)];
 
 // Calls `abort` when the signal fires. Returns the function that stops listening.
 function watchSignal(signal, abort) {
@@ -151,7 +152,8 @@ class Cursor {
   // Reads about `wanted` entries, and at most `limit`.
   async read(wanted, limit) {
     const size = this.#nextSize(wanted, limit);
-    const read = () => native.read(this.#handle, size, this.#keyFormat, this.#valueFormat, size === limit);
+    const read = () =>
+      native.read(this.#handle, size, this.#keyFormat, this.#valueFormat, size === limit);
     const { transaction } = this;
     const chunk = await (transaction ? scopeOf(transaction).track(submit(transaction, read))
       : paced(read));
@@ -161,7 +163,8 @@ class Cursor {
 
   readSync(limit) {
     const size = this.#nextSize(1, limit);
-    this.#accept(native.readSync(this.#handle, size, this.#keyFormat, this.#valueFormat, size === limit));
+    this.#accept(
+      native.readSync(this.#handle, size, this.#keyFormat, this.#valueFormat, size === limit));
   }
 
   seek(target) {

@@ -135,9 +135,12 @@ class AshlarLevel extends Store {
       requireOpen(parent ?? this);
       return new Transaction(this, options, parent)[kRun](attempts, body);
     };
-    // After a conflict, only the outermost body can run again.
-    return whenOpen(this, () => (parent ? attempt()
-      : this.#retries.run(native.createAttempts(this[kHandle], ...settingsOf(options), retries), attempt)));
+    return whenOpen(this, () => {
+      // After a conflict, only the outermost body can run again.
+      if (parent) return attempt();
+      const attempts = native.createAttempts(this[kHandle], ...settingsOf(options), retries);
+      return this.#retries.run(attempts, attempt);
+    });
   }
 
   outside() {

@@ -12,7 +12,8 @@ const { READER_CALLS, checkCalls } = require("./signatures");
 const TYPES = ["put", "del", "clear", "collection", "piece"];
 
 // A Buffer that shares no memory with its page.
-const bytesOf = (data) => Buffer.from(new Uint8Array(typeof data === "string" ? Buffer.from(data) : data).buffer);
+const bytesOf = (data) =>
+  Buffer.from(new Uint8Array(typeof data === "string" ? Buffer.from(data) : data).buffer);
 const owned = (data) => (typeof data === "string" ? data : bytesOf(data));
 
 class ChangeFeed {
@@ -98,17 +99,17 @@ class ChangeFeed {
         const [list, chunk, tokens, lastToken] =
           await paced(() => native.readFeed(this.#handle, keyFormat, valueFormat));
         const [keys, values] = columnsOf(chunk, keyFormat, valueFormat);
-        const numbers = JSON.parse(`[${list.slice(0, -1)}]`).values();
-        const next = () => numbers.next().value;
-        let entry = 0;
+        const numbers = JSON.parse(`[${list.slice(0, -1)}]`);
+        let [entry, at] = [0, 0];
         for (const token of tokens) {
           if (!this.#mayContinue()) return;
-          const commit = { sequence: next(), time: new Date(next()), token, more: next() === 1, changes: new Array(next()) };
-          for (let i = 0; i < commit.changes.length; i++, entry++) {
-            commit.changes[i] = this.#decode(keys.at(entry), values.at(entry), next(), next(), next(), next());
+          const [sequence, time, more, count] = numbers.slice(at, at += 4);
+          const changes = [];
+          for (; changes.length < count; entry++) {
+            changes.push(this.#decode(keys.at(entry), values.at(entry), numbers.slice(at, at += 4)));
           }
           this.#token = token;
-          yield commit;
+          yield { sequence, time: new Date(time), token, more: more === 1, changes };
         }
         this.#token = lastToken;
       }
@@ -119,10 +120,12 @@ class ChangeFeed {
     }
   }
 
-  #decode(key, value, kind, offset, size, expiresAt) {
+  #decode(key, value, [kind, offset, size, expiresAt]) {
     const type = TYPES[kind];
     // A bound need not be a key that the encoding could have produced.
-    if (type === "clear") return { type, gte: bytesOf(key), ...(value.length > 0 && { lt: bytesOf(value) }) };
+    if (type === "clear") {
+      return { type, gte: bytesOf(key), ...(value.length > 0 && { lt: bytesOf(value) }) };
+    }
     try {
       /** @type {any} */
       const change = { type, key: this.#keyEncoding.decode(owned(key)) };

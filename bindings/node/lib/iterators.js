@@ -8,7 +8,8 @@ const { READER_CALLS, checkCalls, checkCount } = require("./signatures");
 
 const ENTRIES_PER_READ_OF_ALL = 1000;
 // The symbols under which abstract-level passes an iterator's encodings.
-const { keyEncoding: kKeyEncoding, valueEncoding: kValueEncoding } = /** @type {any} */ (AbstractIterator);
+const { keyEncoding: kKeyEncoding, valueEncoding: kValueEncoding } =
+  /** @type {any} */ (AbstractIterator);
 
 function decodeEntry(entry, keyEncoding, valueEncoding) {
   if (entry[0] !== undefined) entry[0] = keyEncoding.decode(entry[0]);
@@ -43,7 +44,8 @@ function iteratorClass(Base, take, decode) {
       const { signal, snapshot } = this.#options;
       let [resumed, answered] = [0, 0];
       generator.next = () => {
-        if (answered > 0 && answered === resumed && cursor.available > 0 && !signal?.aborted && !snapshot) {
+        const isPaused = answered > 0 && answered === resumed;
+        if (isPaused && cursor.available > 0 && !signal?.aborted && !snapshot) {
           try {
             const value = decode(take(cursor), this[kKeyEncoding], this[kValueEncoding]);
             this.#bypassed++;

@@ -161,7 +161,8 @@ class Level extends takingPrefixes(AbstractLevel) {
   #keyOf({ key, keyEncoding, sublevel }) {
     if (sublevel === undefined || sublevel === null) return key;
     const root = sublevel.db ?? sublevel;
-    if (root !== this && root !== this[kDatabase] && (!root[kScope] || root[kScope] !== scopeOf(this))) {
+    const isJoined = root[kScope] !== undefined && root[kScope] === scopeOf(this);
+    if (root !== this && root !== this[kDatabase] && !isJoined) {
       throw invalid("the sublevel belongs to another database or transaction");
     }
     return sublevel.prefixKey(key, keyEncoding, false);

@@ -42,7 +42,8 @@ export type Chunk = [ends: string, keys: Value, values: Value, resumeToken?: str
 type Entry = [key: string | Buffer, value: string | Buffer];
 type QueryArguments = [source: Handle, prefix: Bytes, filter: string, limit: number,
   sort: unknown[] | undefined, others: object | undefined];
-type TransactionSettings = [serializable: boolean, readOnly: boolean, onDisk: OnDisk, timeout: number];
+type TransactionSettings =
+  [serializable: boolean, readOnly: boolean, onDisk: OnDisk, timeout: number];
 
 // native/database_calls.cc
 export function allowImmediateCalls(allows: boolean): void;

@@ -1,7 +1,7 @@
 // Keeps the event loop turning. The addon answers many calls at once, and a loop that awaits such
 // answers would never leave the microtask queue.
 //
-// A call always takes effect when it is made. Only its settlement is held back: once a slice of time
+// A call takes effect when it is made. Only its settlement is held back: once a slice of time
 // is used up, results wait in order for the next turn of the loop, which starts a new slice.
 "use strict";
 

@@ -107,7 +107,8 @@ const ADVICE = {
   clear: "batch() deletes listed keys, and deleteWhere() takes a filter",
 };
 
-const isDataCall = (call) => Object.hasOwn(LEVEL_CALLS.read, call) || Object.hasOwn(LEVEL_CALLS.write, call);
+const isDataCall = (call) =>
+  Object.hasOwn(LEVEL_CALLS.read, call) || Object.hasOwn(LEVEL_CALLS.write, call);
 
 // The refusal of a constructor's option, which stands unless a postopen hook is added to read it.
 const kRefusal = Symbol("refusal");

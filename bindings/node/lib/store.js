@@ -57,7 +57,8 @@ function encodeValue(level, value, options) {
 /** @type {PropertyDescriptor & ThisType<{ key: unknown, value: unknown }>} */
 const PAIR_ITERATOR = { value() { return [this.key, this.value].values(); } };
 // The result of findOne() and updateOne(). It can also be destructured as [key, value].
-const pairOf = (key, value) => Object.defineProperty({ key, value }, Symbol.iterator, PAIR_ITERATOR);
+const pairOf = (key, value) =>
+  Object.defineProperty({ key, value }, Symbol.iterator, PAIR_ITERATOR);
 
 class Store extends Level {
   putSync(key, value, options) {
@@ -234,7 +235,8 @@ class Store extends Level {
   async updateOne(prefix, filter, update, options) {
     const changed = await this.#change(prefix, filter, options,
       (reader) => native.updateOne(reader, updateText(update)));
-    return changed && pairOf(decodeStored(this.keyEncoding(), changed[0]), parseJson(String(changed[1])));
+    return changed &&
+      pairOf(decodeStored(this.keyEncoding(), changed[0]), parseJson(String(changed[1])));
   }
 
   deleteWhere(prefix, filter, options) {

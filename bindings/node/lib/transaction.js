@@ -186,7 +186,8 @@ class Transaction {
   static {
     checkCalls(this);
     const { prototype } = this;
-    for (let from = TransactionLevel.prototype; from !== Object.prototype; from = Object.getPrototypeOf(from)) {
+    const inherited = TransactionLevel.prototype;
+    for (let from = inherited; from !== Object.prototype; from = Object.getPrototypeOf(from)) {
       for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(from))) {
         if (typeof value !== "function" || Object.hasOwn(prototype, name)) continue;
         const isReadOrWrite = isDataCall(name);
@@ -196,13 +197,14 @@ class Transaction {
           const result = value.apply(level, args);
           return result === level ? this : result;
         }
-        Object.defineProperty(prototype, name, { value: forwarded, writable: true, configurable: true });
+        Object.defineProperty(prototype, name,
+          { value: forwarded, writable: true, configurable: true });
       }
     }
     for (const name of ["hooks", "supports"]) {
       Object.defineProperty(prototype, name, { get() { return this.#levelFor(false)[name]; } });
     }
-    Object.setPrototypeOf(prototype, TransactionLevel.prototype);
+    Object.setPrototypeOf(prototype, inherited);
   }
 }
 

@@ -8,7 +8,8 @@ const { checkCalls } = require("./signatures");
 const { Store, methodsOf } = require("./store");
 
 const MAXIMUM_IDLE_LEVELS = 64;
-const METHODS = { ...methodsOf(Store), commit: true, rollback: true, savepoint: true, rollbackTo: true };
+const METHODS =
+  { ...methodsOf(Store), commit: true, rollback: true, savepoint: true, rollbackTo: true };
 
 /** @type {WeakMap<object, TransactionLevel[]>} By database. */
 const idleLevels = new WeakMap();

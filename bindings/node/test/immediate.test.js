@@ -78,10 +78,9 @@ test("a guest waits for one thread to get a page", { skip: MODE !== "guest" }, (
 inDatabase("errors arrive as rejections", async (db) => {
   const tx = await db.begin();
   await tx.put("text", "no number");
-  for (const call of [db.findOne("", "n >"), db.countWhere("", "n >"), db.get("k".repeat(70000)),
-    db.find("", "n >").all(), tx.increment("text"), tx.rollbackTo("none")].map((each) => assert.rejects(each))) {
-    await call;
-  }
+  const calls = [db.findOne("", "n >"), db.countWhere("", "n >"), db.find("", "n >").all(),
+    db.get("k".repeat(70000)), tx.increment("text"), tx.rollbackTo("none")];
+  await Promise.all(calls.map((call) => assert.rejects(call, { code: /^ASHLAR_/ })));
   await tx.rollback();
 });
 
