@@ -14,6 +14,12 @@
 namespace ashlar {
 namespace {
 
+// [TXN-6] The caller of a refused query drops its rows and repeats it, so it is no partial scan.
+void note_end(const Status& status, ExpiringReads* reads, uint64_t scan) {
+  const bool is_refused = status.is(StatusCode::kBusy) && immediate::is_active();
+  if (reads != nullptr && (status.ok() || is_refused)) reads->set_whole(scan, true);
+}
+
 // A read-only database cannot rebuild an index that lacks documents. Finding out takes a scan, so
 // it is put off until a plan depends on an index.
 Result<Plan> plan_with_complete_indexes(const QuerySpec& spec, const QueryMoment& moment) {
@@ -114,10 +120,11 @@ Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec&& spec, QueryMoment 
 
 Result<bool> QueryRun::next() {
   // What next() leaves in the row at the end is not the last one. The rows' room is used again.
-  ASHLAR_TRY_ASSIGN(const bool found, source_->next(&rows_[1 - current_]));
-  if (!found && moment_.expiring_reads != nullptr)
-    moment_.expiring_reads->set_whole(context_->scan, true);
-  if (!found) return false;
+  const Result<bool> found = source_->next(&rows_[1 - current_]);
+  if (!found.ok() || !*found) {
+    note_end(found.status(), moment_.expiring_reads, context_->scan);
+    return found;
+  }
   context_->note_row(rows_[1 - current_]);
   current_ = 1 - current_;
   has_row_ = true;
@@ -125,8 +132,8 @@ Result<bool> QueryRun::next() {
 }
 
 Result<uint64_t> QueryRun::count() {
-  ASHLAR_TRY_ASSIGN(const uint64_t rows, source_->skip(UINT64_MAX, *context_));
-  if (moment_.expiring_reads != nullptr) moment_.expiring_reads->set_whole(context_->scan, true);
+  Result<uint64_t> rows = source_->skip(UINT64_MAX, *context_);
+  note_end(rows.status(), moment_.expiring_reads, context_->scan);
   return rows;
 }
 

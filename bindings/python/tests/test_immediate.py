@@ -228,6 +228,22 @@ async def test_a_refused_write_in_a_transaction_takes_effect_once(db):
     assert db.count_by("d:", "v") == {1: 5000} and db["before"] == 1
 
 
+@pytest.mark.parametrize("scan", [
+    lambda tx: tx.count("d:"), lambda tx: tx.count_where("d:", "n < 3"),
+    lambda tx: tx.find("d:", "n < 3").to_list(), lambda tx: tx.group("d:", sum="n").to_list()])
+@in_loop
+async def test_a_whole_scan_that_was_refused_at_first_commits_among_expiring_keys(db, scan):
+    """[TXN-6]"""
+    db.update({f"d:{n:05}": {"n": n} for n in range(20_000)})
+    db.expire("d:00001", 0.2)
+    async with aio.Database(db).transaction() as tx:
+        await asyncio.sleep(0.002)
+        await tx.set("result", await scan(tx))
+        while db.outside().exists("d:00001"):
+            await asyncio.sleep(0.01)
+    assert db["result"]
+
+
 @in_loop
 async def test_a_read_waits_for_the_calls_that_must_come_first(target):
     async with target.call(aio, encode=(gate := Gate())) as db:
