@@ -95,8 +95,14 @@ if(ASHLAR_BUILDS_PROGRAMS)
   target_link_libraries(ashlar_types PRIVATE ashlar_dep_lzf)
 endif()
 ashlar_layer(api DEPS query feed types HOT)
-# So that a static program without these calls links none of care, feed and types.
-ashlar_separate_unit(api collection_calls database_backup database_changes repair verify)
+# So that a static program without these calls does not link their code.
+ashlar_separate_unit(api database_changes polling_feed repair)
+# Their unit tests use the public Transaction.
+foreach(layer txn index)
+  if(TARGET ${layer}_test)
+    target_link_libraries(${layer}_test PRIVATE ashlar_api)
+  endif()
+endforeach()
 ashlar_layer(resp DEPS base ONE_THREAD)
 ashlar_programs_only(resp request_parser)
 include(cmake/Net.cmake)

@@ -37,14 +37,10 @@ void check_token(std::string_view text) {
 void check_refusals(std::string_view text) {
   const QueryOptions options{.sort = {std::string(text)}, .without = {std::string(text)}};
   const QueryOptions none;
-  const rpc::Call calls[] = {{.method = rpc::Method::kFind, .key = text, .query = &none},
-                             {.method = rpc::Method::kFind, .key = "k:", .query = &options},
-                             {.method = rpc::Method::kUpdateWhere,
-                              .key = "k:",
-                              .value = text,
-                              .operand = text,
-                              .query = &none}};
-  for (const rpc::Call& call : calls) {
+  const QueryCall calls[] = {{.prefix = text, .options = &none},
+                             {.prefix = "k:", .options = &options},
+                             {QueryCall::Kind::kUpdate, "k:", text, &none, text}};
+  for (const QueryCall& call : calls) {
     for (uint64_t answers = 0; answers < 16; ++answers) {
       uint64_t left = answers;
       const auto probe = [&](std::string_view, std::string_view, uint64_t) -> Result<uint64_t> {

@@ -143,7 +143,7 @@ TEST_F(ChangeConflicts, TheFilterAlsoHoldsInAServersBatch) {
       ASSERT_OK(database_->compact());
       TransactionState& state = *DatabaseInternals::state(tx);
       EXPECT_OK(state.validate_flushed());
-      EXPECT_EQ(state.join(DatabaseInternals::state(batch).get()).code(), code) << key << value;
+      EXPECT_EQ(state.join(DatabaseInternals::state(batch)).code(), code) << key << value;
     }
   }
 }

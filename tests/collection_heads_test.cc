@@ -9,7 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "api/verify.h"
+#include "api/database_internals.h"
+#include "api/engine_backend.h"
 #include "base/chunked_string.h"
 #include "base/coding.h"
 #include "care/repair.h"
@@ -102,7 +103,13 @@ class Heads : public testing::Test {
                                                  time);
   }
   // The heads of these tests are arbitrary bytes, which verify() reports and repair() deletes.
-  void expect_sound() { EXPECT_EQ(verify_files_and_indexes(*db_).value().problems, Keys{}); }
+  void expect_sound() {
+    EXPECT_EQ(dynamic_cast<api::EngineBackend&>(DatabaseInternals::backend(*db_))
+                  .verify_files_and_indexes()
+                  .value()
+                  .problems,
+              Keys{});
+  }
 
   // Heads that are stored inline, in a value file, and in a file of their own.
   void write_samples(const std::string& prefix) {
@@ -135,7 +142,10 @@ class Heads : public testing::Test {
     const auto finish = [&](const std::string& copy, RepairReport*) {
       const auto opened = Database::open(copy, {.memory_budget = kBudget, .env = &sim_});
       if (!opened.ok()) return opened.status();
-      const Keys problems = verify_files_and_indexes(**opened).value().problems;
+      const Keys problems = dynamic_cast<api::EngineBackend&>(DatabaseInternals::backend(**opened))
+                                .verify_files_and_indexes()
+                                .value()
+                                .problems;
       return problems.empty() ? Status() : Status::corruption(problems.front());
     };
     EXPECT_OK(repair_and_finish("/db", folder, {.memory_budget = kBudget, .env = &sim_}, finish,

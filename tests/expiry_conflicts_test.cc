@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "api/database_internals.h"
 #include "ashlar/database.h"
 #include "env/sim/sim_env.h"
 #include "support/expect.h"
@@ -175,7 +176,7 @@ TEST_F(ExpiryConflicts, TransactCommitsAmongKeysThatExpireDuringEachAttempt) {
 TEST_F(ExpiryConflicts, AnAttemptWithTheTurnDoesNotPrecedeAWriterThatSawTheExpiry) {
   for (const bool by_name : {true, false}) {
     grant_lease();
-    Transaction holder = database_->begin_after(kConflictsWithTurn);
+    Transaction holder = DatabaseInternals::begin(*database_, {}, {kConflictsWithTurn});
     ASSERT_TRUE(by_name ? holder.get(kLease).ok() : holder.find_one("doc:", "n = 7").ok());
     ASSERT_OK(holder.set("ticket", "holder"));
     env_.advance(kLifetime);  // which also ends the turn
@@ -188,7 +189,7 @@ TEST_F(ExpiryConflicts, AnAttemptWithTheTurnDoesNotPrecedeAWriterThatSawTheExpir
 }
 
 TEST_F(ExpiryConflicts, AWriterThatSawTheExpiryFollowsAnAttemptWithTheTurn) {
-  Transaction holder = database_->begin_after(kConflictsWithTurn);
+  Transaction holder = DatabaseInternals::begin(*database_, {}, {kConflictsWithTurn});
   ASSERT_OK(holder.get(kLease));
   ASSERT_OK(holder.set("ticket", "holder"));
   env_.advance(kLifetime);
@@ -200,7 +201,7 @@ TEST_F(ExpiryConflicts, AWriterThatSawTheExpiryFollowsAnAttemptWithTheTurn) {
 }
 
 TEST_F(ExpiryConflicts, AnAttemptWithTheTurnDoesNotBringALeaseBack) {
-  Transaction tx = database_->begin_after(kConflictsWithTurn);
+  Transaction tx = DatabaseInternals::begin(*database_, {}, {kConflictsWithTurn});
   ASSERT_OK(tx.persist(kLease));
   env_.advance(kLifetime);
   EXPECT_CODE(tx.commit(), kConflict);

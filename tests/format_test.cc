@@ -8,7 +8,8 @@
 #include <filesystem>
 #include <fstream>
 
-#include "api/verify.h"
+#include "api/database_internals.h"
+#include "api/engine_backend.h"
 #include "ashlar/database.h"
 #include "support/expect.h"
 #include "support/hexadecimal.h"
@@ -77,9 +78,11 @@ TEST_P(FormatCorpus, OpensWithEveryEntry) {
     expect_entries(**database);
     if (HasFatalFailure()) return;
     // The heads that make_format_corpus writes are arbitrary bytes.
-    const auto report = fs::exists(folder_ / (name_ + ".heads"))
-                            ? verify_files_and_indexes(**database)
-                            : (*database)->verify();
+    const auto report =
+        fs::exists(folder_ / (name_ + ".heads"))
+            ? dynamic_cast<api::EngineBackend&>(DatabaseInternals::backend(**database))
+                  .verify_files_and_indexes()
+            : (*database)->verify();
     ASSERT_OK(report);
     EXPECT_TRUE(report->problems.empty()) << report->problems.front();
   }

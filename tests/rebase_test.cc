@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "api/database_internals.h"
+#include "ashlar/retry.h"
 #include "base/try.h"
 #include "support/simulated_database.h"
 
@@ -27,7 +29,7 @@ class Rebase : public SimulatedDatabaseTest {
   // Sets the likes to 0, and to 10 between the body and its commit.
   Status commit_beside(const Body& body, Isolation isolation) {
     EXPECT_OK(db_->set("post:1", R"({"likes":0})"));
-    Transaction transaction = db_->begin_attempt(0, false, {.isolation = isolation});
+    Transaction transaction = Retry(*db_, {.isolation = isolation}).begin();
     EXPECT_OK(body(transaction));
     EXPECT_OK(db_->set("post:1", R"({"likes":10})"));
     return transaction.commit();
@@ -96,8 +98,8 @@ TEST_F(Rebase, NotInATransactionThatIsBegunByHand) {
   ASSERT_OK(db_->set("post:1", R"({"likes":0})"));
   std::vector<Transaction> begun;
   begun.push_back(db_->begin());
-  begun.push_back(db_->begin_after(0));
-  begun.push_back(db_->begin_after(1));
+  begun.push_back(DatabaseInternals::begin(*db_, {}, {0}));
+  begun.push_back(DatabaseInternals::begin(*db_, {}, {1}));
   for (Transaction& transaction : begun) ASSERT_OK(like(transaction));
   ASSERT_OK(db_->transact(like));
   for (Transaction& transaction : begun) EXPECT_CODE(transaction.commit(), kConflict);
@@ -112,7 +114,7 @@ TEST_F(Rebase, APowerLossLeavesWholeCommitsAndAllThatWereAcknowledged) {
     sim_->record_history(true);
     std::vector<Transaction> likers;
     for (int number = 0; number < 4; ++number) {
-      likers.push_back(db_->begin_attempt(0, false, {.durability = Durability::kDisk}));
+      likers.push_back(Retry(*db_, {.durability = Durability::kDisk}).begin());
       ASSERT_OK(like(likers.back()));
       ASSERT_OK(likers.back().set("like:" + std::to_string(number), "1"));
     }

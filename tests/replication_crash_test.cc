@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "api/database_internals.h"
-#include "api/verify.h"
+#include "api/engine_backend.h"
 #include "db/folder_swap.h"
 #include "env/sim/sim_env.h"
 #include "replication/commit_transfer.h"
@@ -43,7 +43,11 @@ std::string digest(const Database& db) {
 }
 
 std::string verified_digest(const Database& db) {
-  EXPECT_EQ(verify_files_and_indexes(db).value().problems, std::vector<std::string>{});
+  EXPECT_EQ(dynamic_cast<api::EngineBackend&>(DatabaseInternals::backend(db))
+                .verify_files_and_indexes()
+                .value()
+                .problems,
+            std::vector<std::string>{});
   return digest(db);
 }
 

@@ -12,6 +12,7 @@
 #include <thread>
 #include <utility>
 
+#include "api/database_internals.h"
 #include "ashlar/database.h"
 #include "base/try.h"
 #include "connect/folder_server.h"
@@ -247,7 +248,7 @@ TEST_P(RoundTrips, AQueuedWriteThatFailsCommitsNothingAndGivesItsErrorAtItsCall)
     return written;
   };
   EXPECT_CODE(db->transact(roll_back), kTooLarge);
-  Transaction by_hand = db->begin_after(0);
+  Transaction by_hand = DatabaseInternals::begin(*db, {}, {0});
   EXPECT_CODE(write(by_hand), kTooLarge);
   by_hand.rollback();
   EXPECT_EQ(*db->count(), 100U);
@@ -271,7 +272,7 @@ TEST_P(HotKey, ConcurrentBodiesNeedOneAttemptEach) {
 }
 
 TEST_P(HotKey, ATransactionFromBeginAfterConflicts) {
-  Transaction tx = db->begin_after(0);
+  Transaction tx = DatabaseInternals::begin(*db, {}, {0});
   ASSERT_OK(like(tx, "d:100"));
   ASSERT_OK(like(*db, "d:100"));
   EXPECT_CODE(tx.commit(), kConflict);

@@ -8,6 +8,8 @@
 #include "api/database_internals.h"
 #include "ashlar/c.h"
 #include "ashlar/error.h"
+#include "ashlar/immediate.h"
+#include "ashlar/retry.h"
 #include "connect/folder_server.h"
 #include "support/child_process.h"
 #include "support/expect.h"
@@ -100,6 +102,82 @@ INSTANTIATE_TEST_SUITE_P(Connect, SameResults,
                          testing::Values("Exclusive", "Holder", "Guest", "Server", "ServerFolder"),
                          [](const auto& mode) { return mode.param; });
 
+TEST_P(SameResults, AFailureHasItsSubject) {
+  add_users();
+  EXPECT_EQ(
+      db->create_index("city", {.prefix = "u:", .fields = {"city"}, .unique = true}).subject(),
+      "city");
+  ASSERT_OK(db->create_index("it's age", {.prefix = "u:", .fields = {"age"}, .unique = true}));
+  EXPECT_EQ(db->set("u:4", R"({"age":30})").subject(), "it's age");
+  EXPECT_EQ(duplicate_index(db->update_where("u:", "age = 17", R"({"age":45})").status()),
+            "it's age");
+  const QueryOptions upsert{.upsert = true, .upsert_key = "u:1"};
+  const Status taken = db->update_where("u:", "age = 1", R"({"a":1})", upsert).status();
+  EXPECT_CODE(taken, kDuplicate);
+  EXPECT_EQ(duplicate_index(taken), "");
+
+  Transaction late = db->begin();
+  ASSERT_OK(late.increment("n").status());
+  ASSERT_OK(db->set("n", "5"));
+  const Status conflict = late.commit();
+  EXPECT_CODE(conflict, kConflict);
+  EXPECT_EQ(conflict.subject(), GetParam().starts_with("Server") ? "" : "n");
+}
+
+TEST_P(SameResults, ARetryRepeatsConflictsUpToItsLimit) {
+  const auto attempts_until_end = [&](int retries, int disturbed, StatusCode expected) {
+    int attempts = 0;
+    for (Retry retry(*db, {}, retries);;) {
+      Transaction tx = retry.begin();
+      EXPECT_OK(tx.increment("n").status());
+      if (++attempts <= disturbed) {
+        EXPECT_OK(db->increment("n", 100).status());
+      }
+      const StatusCode code = tx.commit().code();
+      if (retry.after(code)) continue;
+      EXPECT_EQ(code, expected);
+      return attempts;
+    }
+  };
+  EXPECT_EQ(attempts_until_end(5, 2, StatusCode::kOk), 3);
+  EXPECT_EQ(attempts_until_end(2, 9, StatusCode::kConflict), 3);
+  EXPECT_EQ(attempts_until_end(0, 9, StatusCode::kConflict), 1);
+  EXPECT_EQ(*db->get("n"), "601");
+
+  Retry retry(*db);
+  Transaction abandoned = retry.begin();
+  ASSERT_OK(abandoned.set("k", "v"));
+  EXPECT_FALSE(retry.after(StatusCode::kAborted));
+  EXPECT_FALSE(abandoned.is_open());
+  EXPECT_FALSE(*db->exists("k"));
+}
+
+TEST_P(SameResults, OnlyAnEngineInThisProcessAnswersImmediately) {
+  add_users();
+  const bool is_local = GetParam() == "Exclusive" || GetParam() == "Holder";
+  const Snapshot snapshot = db->snapshot();
+  Transaction tx = db->begin();
+  const std::function<Status()> calls[] = {
+      [&] { return db->get("u:1").status(); },
+      [&] { return db->get("u:1", {&snapshot}).status(); },
+      [&] { return db->prefix("u:").status(); },
+      [&] { return db->find_one("u:", "age = 30").status(); },
+      [&] { return db->begin().exists("u:1").status(); },
+      [&] { return tx.get("u:1").status(); },
+      [&] { return tx.increment("n").status(); },
+  };
+  for (const auto& call : calls) {
+    Status status;
+    EXPECT_EQ(run_immediately([&] { status = call(); }), is_local);
+    EXPECT_EQ(status.code(), is_local ? StatusCode::kOk : StatusCode::kBusy);
+  }
+  // A refusal leaves the transaction as it was.
+  EXPECT_EQ(*tx.increment("n"), is_local ? 2 : 1);
+  EXPECT_FALSE(run_immediately([&] { EXPECT_CODE(tx.commit(), kBusy); }));
+  ASSERT_OK(tx.commit());
+  EXPECT_EQ(*db->get("n"), is_local ? "2" : "1");
+}
+
 TEST_P(SameResults, KeysAndCounters) {
   const std::string odd("\xff\xff\x0c\0\r\n", 6);
   const std::string huge(3 << 20, 'x');
@@ -107,7 +185,7 @@ TEST_P(SameResults, KeysAndCounters) {
   ASSERT_OK(db->set(odd, huge));
   EXPECT_TRUE(db->get_pinned(odd)->view() == huge);
   EXPECT_EQ(db->keys("").to_vector(), (Texts{"a", odd}));
-  EXPECT_EQ(*db->get_many({"a", "b", "a"}), (rpc::Values{"", std::nullopt, ""}));
+  EXPECT_EQ(*db->get_many({"a", "b", "a"}), (api::Values{"", std::nullopt, ""}));
   EXPECT_TRUE(db->get_many({})->empty());
   ASSERT_OK(db->del("a"));
   EXPECT_FALSE(*db->exists("a"));

@@ -240,10 +240,12 @@ TEST_F(SharedFolder, AnOlderHolderIsRefusedByName) {
     return refused;
   };
   const std::string holder = "process " + std::to_string(::getpid()) + ", which holds " + path;
-  EXPECT_TRUE(mentions(refusal_after({.status = rpc::mismatched_call()}),
+  EXPECT_TRUE(mentions(refusal_after({.status = api::mismatched_call()}),
                        holder + ", runs a release before 0.6.0"));
   EXPECT_TRUE(mentions(refusal_after({.answer = std::string("0.5.9")}), "runs release 0.5.9"));
-  EXPECT_TRUE(mentions(refusal_after({.status = Status::unsupported("too old")}), ": too old"));
+  EXPECT_TRUE(mentions(
+      refusal_after({.status = Status::unsupported("too old"), .answer = std::string("9.0.0")}),
+      ": too old"));
 }
 
 TEST_F(SharedFolder, AnOlderGuestIsRefusedByName) {

@@ -59,10 +59,6 @@
 #include "ashlar/update.h"
 #include "ashlar/value.h"
 
-namespace ashlar {
-class Engine;  // internal, so not exported
-}
-
 #pragma GCC visibility push(default)
 namespace ashlar {
 
@@ -190,7 +186,7 @@ class Database {
   // Only the keys of those entries: db->keys("user:").to_vector().
   KeyRange keys(Text prefix, const RangeOptions& options = {}) const;
 
-  // Number of live keys that begin with `prefix`. Reads them all.
+  // Number of live keys that begin with `prefix`.
   Result<uint64_t> count(Text prefix = {}, const ReadOptions& options = {}) const;
   // Number of live keys in [from, to).
   Result<uint64_t> count_range(Text from, Text to, const ReadOptions& options = {}) const;
@@ -232,7 +228,7 @@ class Database {
   // returns.
   // The calls that the body's thread makes on this database join the transaction, unless they name
   // a snapshot. Inside another transaction it is a savepoint with that one's isolation, and only
-  // the outermost commits or retries.
+  // the outermost commits or retries. ashlar/retry.h has its steps.
   template <typename Body, typename Outcome = std::invoke_result_t<Body&, Transaction&>,
             bool kHasStatus = argument_internal::HasStatus<Outcome>>
   std::conditional_t<kHasStatus, Outcome, Status> transact(Body&& body,
@@ -264,20 +260,6 @@ class Database {
       return *std::move(result);
     }
   }
-
-  // The steps of transact(), for a body that cannot be a blocking function. After `conflicts`
-  // failed attempts in a row, wait for pause_after(), and begin the next with begin_after(). From
-  // the fifth conflict on, other writes may wait until that transaction ends, for up to 512 ms. On
-  // a gateway, reads of the first two attempts may fail with kConflict. -1 makes it a plain
-  // begin(). From the fifth conflict on, it also commits although keys that it has read have
-  // expired, unless another commit came in between or it renews them.
-  static std::chrono::microseconds pause_after(int conflicts);
-  Transaction begin_after(int conflicts, const TransactionOptions& options = {});
-  // As begin_after(), with the shortcuts of transact(). An update() of a document that is not read
-  // is made again at the commit, instead of conflicting. After connect(), a write that needs no
-  // answer travels with the next request, unless the attempt `is_last`. If it fails, the attempt
-  // ends with kConflict, and the next one gets the error from that write.
-  Transaction begin_attempt(int conflicts, bool is_last, const TransactionOptions& options = {});
 
   // The simple form, bound to the calling thread: from begin_transaction() to commit() or
   // rollback() every call of this thread on this database that names no snapshot is part of the
@@ -437,21 +419,11 @@ class Database {
   explicit Database(std::unique_ptr<Parts> parts);
   // Gives up the leases. If others still hold some, it syncs and returns the outcome.
   std::optional<Status> leave_to_leases();
-  // The calling thread's transaction; null if it has none.
-  Transaction* bound_transaction() const;
-  // The same for a write, whose durability the transaction takes on.
-  Transaction* bound_for_write(const WriteOptions& options);
-  // The one that reads at `snapshot` go to: a snapshot that was asked for comes before it.
-  Transaction* reading_transaction(const Snapshot* snapshot) const;
-  Result<Transaction*> require_bound() const;
-  Status require_unbound() const;
-  Status require_no_scope() const;
   void run_outside(const std::function<void()>& body) const;
   Status run_attempts(const TransactionOptions& options,
                       const std::function<Status(Transaction&)>& body);
 
   std::shared_ptr<Parts> parts_;
-  Engine* engine_;  // one of the parts; null in a database from connect()
   std::vector<std::shared_ptr<void>> leases_;  // see DatabaseInternals::lease()
 };
 

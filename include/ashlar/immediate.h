@@ -19,7 +19,7 @@ bool run_immediately(void (*calls)(const void* context), const void* context);
 //
 // `calls` may read, and may begin, use and end transactions, of which it commits only those without
 // writes. It must not make other writes or maintenance calls, use a feed, or touch a range that was
-// opened outside.
+// not opened in such a function.
 template <typename Calls>
 bool run_immediately(const Calls& calls) {
   return run_immediately([](const void* context) { (*static_cast<const Calls*>(context))(); },

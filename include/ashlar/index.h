@@ -84,7 +84,9 @@ struct IndexOptions {
 };
 
 // The name of the unique index that has refused a write with kDuplicate; otherwise empty.
-std::string duplicate_index(const Status& status);
+inline std::string duplicate_index(const Status& status) {
+  return std::string(status.is(StatusCode::kDuplicate) ? status.subject() : "");
+}
 
 enum class IndexState : unsigned char {
   kBuilding,  // documents that were there before it are being entered; not used by queries yet

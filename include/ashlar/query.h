@@ -133,12 +133,6 @@ struct ValueCount {
 // and other scripts without spaces, each character is a word.
 std::vector<std::string> words(std::string_view text);
 
-// Where a query's documents come from.
-class DocumentCursor : public Cursor {
- public:
-  virtual std::string resume_token() const = 0;
-};
-
 // The documents found: key and JSON text. Single-pass, like EntryRange.
 //
 // Threads: one at a time.
@@ -147,17 +141,16 @@ class DocumentRange : public EntryRange {
   static constexpr std::string_view kUnreadRows =
       "a resume token marks the last row read; read the rows before asking for it";
 
-  explicit DocumentRange(std::unique_ptr<DocumentCursor> cursor) : EntryRange(std::move(cursor)) {}
+  explicit DocumentRange(std::unique_ptr<Cursor> cursor) : EntryRange(std::move(cursor)) {}
   explicit DocumentRange(Status status) : EntryRange(std::move(status)) {}
 
   // Stands for the place behind the document that the range is at, or the last one if it has ended:
   // for QueryOptions::after. Empty if there was none. Throws an ashlar::Error if the range has
   // documents, and no loop over them has begun.
   std::string resume_token() const {
-    const auto* const documents = static_cast<const DocumentCursor*>(cursor());
-    if (documents != nullptr && documents->valid() && !has_begun())
+    if (cursor() != nullptr && cursor()->valid() && !has_begun())
       argument_internal::refuse(kUnreadRows);
-    return documents != nullptr ? documents->resume_token() : std::string();
+    return token();
   }
 };
 

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <iterator>
 #include <memory>
 #include <ranges>
@@ -37,6 +38,7 @@ struct Sharing {
   std::shared_ptr<void> database;
   std::shared_ptr<Outcome> outcome;  // null until the range is moved
   std::atomic<unsigned> copies{0};
+  uint64_t shape = 0;  // of a program's query, which its tokens carry
   bool is_error_read = false;
   bool has_begun = false;  // begin() was called
 };
@@ -53,6 +55,8 @@ class Cursor {
   const Entry& entry() const { return entry_; }
   // The error that ended the range early, if any.
   virtual const Status& status() const = 0;
+  // As DocumentRange::resume_token(). Only a query has one.
+  virtual std::string resume_token() const { return {}; }
 
  protected:
   // Where every move leaves them: a loop asks for both at each entry.
@@ -103,6 +107,7 @@ class Handle {
     return cursor_;
   }
   bool has_begun() const { return cursor_->sharing_.has_begun; }
+  std::string token() const;
 
  private:
   friend struct Access;

@@ -113,7 +113,7 @@ class Rows : public std::ranges::view_base {
       throw Error(Status::invalid_argument("only the rows of find() have a resume token"));
     if (!state_->row && !state_->has_advanced && !empty())
       argument_internal::refuse(DocumentRange::kUnreadRows);
-    return static_cast<const DocumentCursor*>(state_->source.cursor())->resume_token();
+    return static_cast<const Cursor*>(state_->source.cursor())->resume_token();
   }
 
  private:

@@ -4,6 +4,10 @@
 #include <cstdint>
 #include <memory>
 
+namespace ashlar::api {
+struct ConnectedSnapshot;  // internal, so not exported
+}
+
 #pragma GCC visibility push(default)
 namespace ashlar {
 
@@ -30,6 +34,7 @@ class Snapshot {
 
   uint64_t sequence_;
   std::shared_ptr<Pin> pin_;
+  std::shared_ptr<api::ConnectedSnapshot> connected_;  // in place of the pin, after connect()
 };
 
 }  // namespace ashlar

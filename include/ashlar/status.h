@@ -60,7 +60,7 @@ class [[nodiscard]] Status {
  public:
   Status() noexcept = default;
   Status(StatusCode code, std::string message);
-  Status(StatusCode code, StatusSubcode subcode, std::string message);
+  Status(StatusCode code, StatusSubcode subcode, std::string message, std::string subject = {});
   Status(const Status& other) : state_(other.state_ == nullptr ? nullptr : copy(*other.state_)) {}
   Status& operator=(const Status& other) { return *this = Status(other); }
   Status(Status&&) noexcept = default;
@@ -94,6 +94,13 @@ class [[nodiscard]] Status {
   std::string_view message() const noexcept {
     return state_ ? std::string_view(state_->message) : std::string_view();
   }
+  // The name of the unique index for kDuplicate, and the key for kConflict and kWrongType. Empty if
+  // the failure has no such subject. A server names only the index.
+  std::string_view subject() const noexcept {
+    return state_ ? std::string_view(state_->subject) : std::string_view();
+  }
+  // The same failure in other words.
+  Status with_message(std::string message) const;
   // "corruption: 000007.table: page 3: checksum does not match"; "ok" on success.
   std::string to_string() const;
   // A template, so that a program's own operator comes first.
@@ -108,6 +115,7 @@ class [[nodiscard]] Status {
     std::string message;
     bool shared = false;  // by all who have it, and never deleted
     StatusSubcode subcode{};
+    std::string subject{};
   };
   struct Deleter {
     void operator()(const State* state) const noexcept;

@@ -39,14 +39,9 @@
 #include "ashlar/result.h"
 #include "ashlar/update.h"
 
-namespace ashlar {
-// Internal, so not exported.
-class TransactionState;
-namespace rpc {
-class TransactionDelegate;
-struct TransactionAccess;
-}  // namespace rpc
-}  // namespace ashlar
+namespace ashlar::api {
+class TransactionBackend;  // internal, so not exported
+}
 
 #pragma GCC visibility push(default)
 namespace ashlar {
@@ -85,7 +80,7 @@ struct TransactionOptions {
 // Reads judge expiry by the clock as it was when the transaction began, and ttl() is the time that
 // was left then. It conflicts if an entry that it has read expires before commit(). If it has read
 // the entry only in a scan that has no limit and has reached its end, it conflicts only if it
-// renews that entry; Database::begin_after() has a further exception. The time to live of what it
+// renews that entry; ashlar/retry.h has a further exception. The time to live of what it
 // writes begins with the write.
 //
 // Threads: one at a time.
@@ -99,7 +94,7 @@ class Transaction {
   using Integer = argument_internal::Integer;
 
  public:
-  explicit Transaction(std::shared_ptr<TransactionState> state);
+  explicit Transaction(std::shared_ptr<api::TransactionBackend> backend);
   Transaction(Transaction&&) noexcept;
   Transaction& operator=(Transaction&&) noexcept;
   ~Transaction();
@@ -163,10 +158,6 @@ class Transaction {
   // Undoes the writes since; the savepoint stays. kNotFound for no such name. Reads stay read.
   Status rollback_to(std::string_view name);
 
-  // For one from Database::begin_attempt() whose body has failed or rolled back: sends its
-  // queued writes. kConflict if one of them has failed, in which case the body must run again.
-  Status confirm_writes();
-
   // With kDisk, the commit waits for the disk whatever its options say. Other values do nothing.
   void require_durability(std::optional<Durability> durability);
 
@@ -181,13 +172,8 @@ class Transaction {
 
  private:
   friend struct DatabaseInternals;
-  friend struct rpc::TransactionAccess;
 
-  Status admit_write() const;
-
-  // One of these is set, until the transaction is moved from.
-  std::shared_ptr<TransactionState> state_;
-  std::shared_ptr<rpc::TransactionDelegate> delegate_;  // in a database from connect()
+  std::shared_ptr<api::TransactionBackend> backend_;  // null once it is moved from
   uint32_t depth_ = 0;  // of a nested one, which stands for a savepoint
 };
 

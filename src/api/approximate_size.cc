@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <random>
 
-#include "api/database_internals.h"
-#include "ashlar/size.h"
+#include "api/engine_backend.h"
 #include "base/try.h"
 #include "base/value_pointer.h"
 #include "table/table_iterator.h"
@@ -143,15 +142,10 @@ Result<uint64_t> approximate_stored_size(const Engine& engine, const StoredRange
   return bytes;
 }
 
-Result<uint64_t> approximate_size(const Database& database, argument_internal::Text from,
-                                  argument_internal::Text to) {
-  if (rpc::Delegate* const delegate = DatabaseInternals::delegate(database)) {
-    return delegate->ask<uint64_t>(
-        {.method = rpc::Method::kApproximateSize, .key = from, .value = to});
-  }
+Result<uint64_t> api::EngineBackend::approximate_size(Bytes from, Bytes to) {
   const auto size_of = [&](bool exists, const StoredRange& range) -> Result<uint64_t> {
     if (!exists) return uint64_t{0};
-    return approximate_stored_size(DatabaseInternals::engine(database), range);
+    return approximate_stored_size(engine_, range);
   };
   const StoredRanges ranges = stored_ranges(from, to);
   ASHLAR_TRY_ASSIGN(const uint64_t below, size_of(ranges.has_below, ranges.below));

@@ -21,13 +21,6 @@ std::chrono::microseconds pause_after(int conflicts, Env& env) {
   return std::chrono::microseconds(env.random() % limit);
 }
 
-std::chrono::microseconds pause_after_remote(int conflicts, std::chrono::nanoseconds attempt,
-                                             Env& env) {
-  if (conflicts >= kConflictsBeforeTurn) return {};
-  const uint64_t limit = static_cast<uint64_t>(attempt.count() / 1000 + 1) << conflicts;
-  return std::chrono::microseconds(env.random() % std::min(limit, kLongestPauseUs));
-}
-
 // An attempt that takes longer needs a longer turn.
 std::chrono::milliseconds turn_after(int conflicts) {
   if (conflicts < kConflictsBeforeTurn) return {};

@@ -9,10 +9,6 @@ namespace ashlar {
 // turn (db/write/write_turn.h), which is 0 for the first few.
 std::chrono::microseconds pause_after(int conflicts, Env& env);
 std::chrono::milliseconds turn_after(int conflicts);
-// The pause to add if the attempt has run in another process for that long. Its rivals take as
-// long, so an earlier retry would only compete with them for the processors.
-std::chrono::microseconds pause_after_remote(int conflicts, std::chrono::nanoseconds attempt,
-                                             Env& env);
 
 // Ownership: the engine must outlive it.
 // Threads:   that which made it.

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "api/database_parts.h"
+#include "api/engine_backend.h"
+#include "api/engine_transaction.h"
 #include "base/try.h"
 #include "types/elements.h"
 #include "types/server_keys.h"
@@ -11,7 +12,6 @@ namespace ashlar {
 namespace {
 
 Result<CollectionValue> read_collection(TransactionState& transaction, std::string_view key) {
-  ASHLAR_TRY(check_key(key));
   redis::CollectionIds unused_ids(0);
   redis::Store store(transaction, unused_ids);
   redis::Object object;
@@ -49,22 +49,14 @@ void put_in_order(CollectionValue* collection) {
   std::ranges::sort(collection->elements, {}, &CollectionValue::Element::member);
 }
 
-Result<CollectionValue> Database::get_collection(Text key, const ReadOptions& options) const {
-  if (engine_ == nullptr) {
-    return parts_->delegate->ask<CollectionValue>(
-        {.method = rpc::Method::kGetCollection, .key = key, .snapshot = options.snapshot});
-  }
-  if (auto* tx = reading_transaction(options.snapshot)) return tx->get_collection(key);
-  if (engine_->is_foreign(options.snapshot)) return engine_->refuse_snapshot();
-  TransactionState reader(*engine_, {.read_only = true, .owner = "get_collection"});
-  if (options.snapshot != nullptr) reader.read_at(*options.snapshot);
+Result<CollectionValue> api::EngineBackend::get_collection(Bytes key) {
+  TransactionState reader(engine_, {.read_only = true, .owner = "get_collection"});
+  if (snapshot_ != nullptr) reader.read_at(*snapshot_);
   return read_collection(reader, key);
 }
 
-Result<CollectionValue> Transaction::get_collection(Text key) {
-  if (state_ != nullptr) return read_collection(*state_, key);
-  return rpc::delegate_of(*this).ask<CollectionValue>(
-      {.method = rpc::Method::kGetCollection, .key = key});
+Result<CollectionValue> api::EngineTransaction::get_collection(Bytes key) {
+  return read_collection(*state_, key);
 }
 
 }  // namespace ashlar

@@ -5,6 +5,7 @@
 
 #include "api/database_internals.h"
 #include "api/feed_state.h"
+#include "api/polling_feed.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "feed/change_reader.h"
@@ -87,31 +88,33 @@ void ChangeFeed::interrupt() {
   state_->interrupt();
 }
 
-Result<ChangeFeed> Database::changes(const ChangeOptions& options) const {
-  if (options.snapshot != nullptr && !options.after.empty()) {
-    return Status::invalid_argument("a change feed starts after a token or a snapshot, not both");
-  }
-  if (engine_ == nullptr) {
-    ASHLAR_TRY_ASSIGN(ChangeFeed feed, parts_->delegate->changes(options));
-    feed.state_->lease = DatabaseInternals::lease(*this);
-    return feed;
-  }
-  ASHLAR_TRY(engine_->check_process());
-  if (engine_->is_foreign(options.snapshot)) return engine_->refuse_snapshot();
-  if (!engine_->read_only()) ASHLAR_TRY(engine_->require_history());
+Result<ChangeFeed> open_engine_feed(Engine& engine, const ChangeOptions& options) {
+  ASHLAR_TRY(engine.check_process());
+  if (engine.is_foreign(options.snapshot)) return engine.refuse_snapshot();
+  if (!engine.read_only()) ASHLAR_TRY(engine.require_history());
   FeedPoint after{options.snapshot != nullptr ? options.snapshot->sequence()
-                                              : engine_->last_visible()};
+                                              : engine.last_visible()};
   if (!options.after.empty()) {
-    ASHLAR_TRY_ASSIGN(after, point_of_token(*engine_, options.after));
+    ASHLAR_TRY_ASSIGN(after, point_of_token(engine, options.after));
   }
   StoredRanges ranges = stored_ranges(options.prefix, end_of_prefix(options.prefix));
   ChangeScope scope;
   if (ranges.has_below) scope.ranges.push_back(std::move(ranges.below));
   if (ranges.has_behind) scope.ranges.push_back(std::move(ranges.behind));
-  auto state = std::make_unique<EngineFeed>(*engine_, after, std::move(scope));
+  auto state = std::make_unique<EngineFeed>(engine, after, std::move(scope));
   ASHLAR_TRY(state->begin());
-  state->lease = DatabaseInternals::lease(*this);
   return ChangeFeed(std::move(state));
+}
+
+Result<ChangeFeed> Database::changes(const ChangeOptions& options) const {
+  if (options.snapshot != nullptr && !options.after.empty()) {
+    return Status::invalid_argument("a change feed starts after a token or a snapshot, not both");
+  }
+  ASHLAR_TRY_ASSIGN(ChangeFeed feed, parts_->engine != nullptr
+                                         ? open_engine_feed(*parts_->engine, options)
+                                         : open_polling_feed(*parts_, options));
+  feed.state_->lease = DatabaseInternals::lease(*this);
+  return feed;
 }
 
 }  // namespace ashlar

@@ -2,10 +2,11 @@
 #include <optional>
 #include <utility>
 
-#include "api/database_internals.h"
 #include "api/document_calls.h"
+#include "api/engine_transaction.h"
 #include "ashlar/database.h"
 #include "ashlar/update.h"
+#include "base/immediate.h"
 #include "base/key_space.h"
 #include "base/printable.h"
 #include "base/try.h"
@@ -22,13 +23,12 @@
 namespace ashlar {
 namespace {
 
-using rpc::Method;
-
 Status with_front(const std::string& front, const Status& status) {
-  return Status(status.code(), front + ": " + std::string(status.message()));
+  return status.with_message(front + ": " + std::string(status.message()));
 }
 
 Result<JsonValue> parse_at(std::string_view key, std::string_view value, const JsonRoutes& routes) {
+  ASHLAR_TRY(immediate::check_parse(value.size()));
   auto document = routes.parse(value);
   if (document.ok()) return document;
   if (document.status().is(StatusCode::kTooLarge)) return about_document(key, document.status());
@@ -60,6 +60,7 @@ std::string_view operator_of(Update::Kind kind) {
 }
 
 Status add_change(const Update::Change& change, JsonUpdate* update) {
+  ASHLAR_TRY(immediate::check_parse(change.json.size()));
   if (change.kind == Update::Kind::kOperators) return add_update_text(change.json, update);
   JsonValue value;
   if (change.kind == Update::Kind::kRename) {
@@ -77,12 +78,6 @@ Status add_change(const Update::Change& change, JsonUpdate* update) {
     return add_update_operation(operator_of(change.kind), std::move(path), value, update);
   }
   return {};
-}
-
-Status check_upsert_ttl(const Update& update, std::chrono::milliseconds ttl) {
-  if (ttl.count() <= 0 || update.is_upsert()) return {};
-  return Status::invalid_argument(
-      "an update's ttl applies only to a key that an upsert creates; use expire for any other");
 }
 
 }  // namespace
@@ -131,32 +126,18 @@ Result<std::string> Database::get_path(Text key, Text path, const ReadOptions& o
   return text_at(key, value.view(), path);
 }
 
-Status Database::update(Text key, const Update& update, const WriteOptions& options) {
-  const rpc::Call call{.method = Method::kUpdate, .key = key, .update = &update, .write = options};
-  ASHLAR_TRY(check_upsert_ttl(update, options.ttl));
-  if (engine_ == nullptr) [[unlikely]]
-    return parts_->delegate->perform(call);
-  if (auto* tx = bound_for_write(options)) return tx->update(key, update, options.ttl);
-  return parts_->write_path().run_on_key(
-      key, options, "update", [&](Transaction& tx) { return tx.update(key, update, options.ttl); });
-}
-
 Result<std::string> Transaction::get_path(Text key, Text path) {
   std::string value;
   ASHLAR_TRY(get(key, &value));
   return text_at(key, value, path);
 }
 
-Status Transaction::update(Text key, const Update& update, std::chrono::milliseconds ttl) {
-  const rpc::Call call{
-      .method = Method::kUpdate, .key = key, .update = &update, .write = {.ttl = ttl}};
-  ASHLAR_TRY(check_upsert_ttl(update, ttl));
-  ASHLAR_TRY(admit_write());
-  if (state_ == nullptr) return rpc::delegate_of(*this).perform(call);
+Status api::EngineTransaction::update(Bytes key, const Update& update,
+                                      const WriteOptions& options) {
+  ASHLAR_TRY(check_growth());
   ASHLAR_TRY(state_->usable());
-  ASHLAR_TRY_ASSIGN(const uint64_t new_expires_at_ms, state_->expiry_of(ttl));
+  ASHLAR_TRY_ASSIGN(const uint64_t new_expires_at_ms, state_->expiry_of(options.ttl));
   ASHLAR_TRY_ASSIGN(JsonUpdate changes, parse_changes(update));
-  ASHLAR_TRY(check_key(key));
   const auto patch = std::make_shared<const DocumentPatch>(
       DocumentPatch{std::string(key), std::move(changes), update.is_upsert(), new_expires_at_ms});
   const StoredKey stored(key);

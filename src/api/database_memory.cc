@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "api/database_parts.h"
+#include "api/database_internals.h"
 #include "ashlar/database.h"
 #include "base/try.h"
 #include "db/memory/memory_plan.h"
@@ -33,11 +33,9 @@ Result<std::unique_ptr<Database>> Database::memory(const MemoryOptions& options)
   engine_options.logger = options.logger;
   engine_options.listener = options.listener;
   engine_options.env = hosting.memory_env.get();
-  ASHLAR_TRY_ASSIGN(auto engine, Engine::open(std::string(kMemoryFolder), engine_options,
-                                              Engine::Role::kLeader, hosting));
-  auto parts = std::make_unique<Parts>(std::move(engine), engine_options);
-  ASHLAR_TRY_ASSIGN(parts->indexes, IndexCatalogue::open(*parts->engine, options.logger));
-  return std::unique_ptr<Database>(new Database(std::move(parts)));
+  return DatabaseInternals::on_engine(
+      Engine::open(std::string(kMemoryFolder), engine_options, Engine::Role::kLeader, hosting),
+      options.logger);
 }
 
 Result<std::unique_ptr<Database>> Database::memory() {

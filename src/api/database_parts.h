@@ -1,37 +1,102 @@
 // What an open database is made of.
 #pragma once
 
+#include <atomic>
+#include <functional>
 #include <memory>
+#include <string>
 #include <utility>
 
-#include "api/database_delegate.h"
+#include "api/backend.h"
+#include "api/forwarder.h"
 #include "api/thread_transactions.h"
-#include "api/write_path.h"
-#include "ashlar/database.h"
 #include "db/engine.h"
+#include "env/forks.h"
 #include "index/index_catalogue.h"
 
 namespace ashlar {
+namespace api {
 
-// In the order in which they depend on one another: transactions go first at the end.
-struct Database::Parts {
-  Parts(std::unique_ptr<Engine> opened, const Options& options)
-      : logger(options.logger), engine(std::move(opened)) {}
-  Parts(std::unique_ptr<rpc::DatabaseDelegate> connected, Logger given)
-      : logger(std::move(given)), delegate(std::move(connected)) {}
-  Parts(const Parts&) = delete;
-  Parts& operator=(const Parts&) = delete;
+// Called once in each process that uses a database from connect(). It must not block.
+using MakeBackend = std::function<std::shared_ptr<DatabaseBackend>()>;
 
-  WritePath write_path() { return WritePath(*engine, *indexes); }
-  ThreadTransactions& thread_transactions() { return delegate ? delegate->bound() : bound; }
+// [SHARE-5] After connect(), a forked child never touches its parent's backend, whose threads it
+//           lacks and whose locks may be held. It leaks that one, and makes its own at its first
+//           call.
+//
+// Threads: any, except for close().
+class DatabaseParts {
+ public:
+  DatabaseParts(std::unique_ptr<Engine> opened, std::unique_ptr<IndexCatalogue> catalogue,
+                const Logger& given);
+  // Of the options, `read_only` and `logger` count here.
+  DatabaseParts(MakeBackend make_backend, std::string target, const Options& options);
+  ~DatabaseParts() { take_process(); }
+  DatabaseParts(const DatabaseParts&) = delete;
+  DatabaseParts& operator=(const DatabaseParts&) = delete;
+
+  DatabaseBackend& backend() { return *process().backend; }
+  ThreadTransactions& threads() { return process().threads; }
+  // Where a read without a snapshot goes: to the calling thread's transaction, if it has one.
+  Backend& reader() {
+    Process& own = process();
+    Backend* const transaction = own.threads.mine();
+    return transaction != nullptr ? *transaction : *own.backend;
+  }
+  // The same for a write, whose durability that transaction takes on.
+  Backend& writer(const WriteOptions& options) {
+    Process& own = process();
+    if (TransactionBackend* const transaction = own.threads.mine(true)) {
+      if (options.durability == Durability::kDisk) transaction->usage.needs_disk = true;
+      return writer_in(*transaction);
+    }
+    if (refusal_ != nullptr) [[unlikely]]
+      return *refusal_;
+    return *own.backend;
+  }
+  // For the calls of a connection that do not join a transaction. An engine checks by itself.
+  Status check_writable() const { return refusal_ != nullptr ? refusal_->failure() : Status(); }
+  // kReadOnly for an engine from before fork().
+  Status check_process() const { return engine != nullptr ? engine->check_process() : Status(); }
+  // The transaction does not keep the database open.
+  Result<std::shared_ptr<TransactionBackend>> try_begin(const TransactionOptions& options,
+                                                        const Attempt& attempt);
+  // Ends the transactions and the index builds, and then the engine or the connection.
+  Status close();
 
   const Logger logger;
   const std::shared_ptr<UsageSink> usage = std::make_shared<UsageSink>(logger);
+  const std::string path;
+  // Both are null after connect().
   std::unique_ptr<Engine> engine;
   std::unique_ptr<IndexCatalogue> indexes;
-  ThreadTransactions bound{logger};
-  // Only after connect(). The parts from `engine` on are then unused.
-  std::unique_ptr<rpc::DatabaseDelegate> delegate;
+
+ private:
+  struct Process {
+    Process(std::shared_ptr<DatabaseBackend> made, const Logger& logger)
+        : backend(std::move(made)), threads(logger) {}
+
+    const unsigned forks = watch_forks();
+    const std::shared_ptr<DatabaseBackend> backend;
+    ThreadTransactions threads;
+  };
+
+  Process& process() {
+    Process* const known = process_.load(std::memory_order_acquire);
+    return engine != nullptr || known->forks == fork_count() ? *known : replace_process(known);
+  }
+  Process& replace_process(Process* inherited);
+  std::unique_ptr<Process> take_process();
+
+  const MakeBackend make_backend_;
+  const std::unique_ptr<FailedBackend> refusal_;  // of the writes of a read-only connection
+  std::atomic<Process*> process_;                 // owned; null after close()
+};
+
+}  // namespace api
+
+struct Database::Parts : api::DatabaseParts {
+  using DatabaseParts::DatabaseParts;
 };
 
 }  // namespace ashlar

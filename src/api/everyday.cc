@@ -1,4 +1,4 @@
-// Small calls that save an application work of its own: ids, words, and the index of a duplicate.
+// Small calls that save an application work of its own: new keys, ids and words.
 #ifndef ASHLAR_WITHOUT_ICU
 #include <unicode/normalizer2.h>
 #include <unicode/uchar.h>
@@ -140,16 +140,6 @@ std::vector<std::string> words(std::string_view text) {
   return found;
 }
 #endif
-
-// The message is that of duplicate_error() in index/entry_changes.cc, on every target.
-std::string duplicate_index(const Status& status) {
-  constexpr std::string_view kStart = "unique index '";
-  const std::string_view message = status.is(StatusCode::kDuplicate) ? status.message() : "";
-  const std::size_t start = message.find(kStart);
-  const std::size_t end = message.find("': the values ", start);
-  if (end == message.npos || message.starts_with("upsert: ")) return {};
-  return std::string(message.substr(0, end).substr(start + kStart.size()));
-}
 
 Result<std::string> Database::add(Text prefix, Text value, const WriteOptions& options) {
   return add_to(*this, prefix, value, options);

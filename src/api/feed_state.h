@@ -17,4 +17,9 @@ class ChangeFeed::State {
   std::shared_ptr<void> lease;  // see DatabaseInternals::lease()
 };
 
+class Engine;
+
+// As Database::changes(). The engine must outlive the feed.
+Result<ChangeFeed> open_engine_feed(Engine& engine, const ChangeOptions& options);
+
 }  // namespace ashlar

@@ -20,7 +20,7 @@ RetryPolicy::~RetryPolicy() {
   if (conflicts_ > 0 && rivals_ != nullptr) --*rivals_;
 }
 
-rpc::Attempt RetryPolicy::begin() {
+api::Attempt RetryPolicy::begin() {
   if (is_connected_ || conflicts_ > 0) begun_ns_ = env_.monotonic_ns();
   const bool is_last = conflicts_ >= retries_;
   // On a gateway the reads of attempts 0 and 1 may conflict, which those of the last one must not.

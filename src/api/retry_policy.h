@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <optional>
 
+#include "api/backend.h"
 #include "env/env.h"
-#include "txn/delegate.h"
 
 namespace ashlar {
 
@@ -22,7 +22,7 @@ class RetryPolicy {
   RetryPolicy(const RetryPolicy&) = delete;
   RetryPolicy& operator=(const RetryPolicy&) = delete;
 
-  rpc::Attempt begin();
+  api::Attempt begin();
   // The pause before the next attempt; nullopt after the last one.
   std::optional<std::chrono::microseconds> after_conflict();
 

@@ -2,11 +2,10 @@
 
 #include <utility>
 
+#include "api/database_internals.h"
 #include "base/anchor.h"
-#include "txn/delegate.h"
-#include "txn/usage.h"
 
-namespace ashlar {
+namespace ashlar::api {
 namespace {
 
 constexpr char kEndedThreadWarning[] =
@@ -72,19 +71,21 @@ void ThreadTransactions::bind(Transaction transaction) {
   count_.store(by_thread_.size(), std::memory_order_release);
 }
 
-void ThreadTransactions::unbind() {
+Transaction ThreadTransactions::unbind() {
   const Locked lock(mutex_);
-  if (auto node = by_thread_.extract(number_of_this_thread())) set_has_writes(node.mapped(), false);
+  const auto node = by_thread_.extract(number_of_this_thread());
+  set_has_writes(node.mapped(), false);
   count_.store(by_thread_.size(), std::memory_order_release);
+  return std::move(node.mapped().transaction);
 }
 
-Transaction* ThreadTransactions::find(bool writes) {
+TransactionBackend* ThreadTransactions::find(bool writes) {
   const Locked lock(mutex_);
   const auto found = by_thread_.find(number_of_this_thread());
   if (found == by_thread_.end()) return nullptr;
-  Bound& bound = found->second;
-  if (writes && !rpc::usage_of(bound.transaction).is_read_only) set_has_writes(bound, true);
-  return &bound.transaction;
+  TransactionBackend& transaction = DatabaseInternals::backend(found->second.transaction);
+  if (writes && !transaction.usage.is_read_only) set_has_writes(found->second, true);
+  return &transaction;
 }
 
 void ThreadTransactions::set_has_writes(Bound& bound, bool has_writes) const {
@@ -102,4 +103,4 @@ void ThreadTransactions::report_discarded(Bound& bound) const {
   }
 }
 
-}  // namespace ashlar
+}  // namespace ashlar::api

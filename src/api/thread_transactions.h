@@ -8,11 +8,11 @@
 #include <optional>
 #include <utility>
 
-#include "ashlar/transaction.h"
+#include "api/backend.h"
 #include "base/mutex.h"
 #include "env/forks.h"
 
-namespace ashlar {
+namespace ashlar::api {
 
 // A thread that ends with its transaction open leaves it to nobody: it is rolled back when another
 // thread begins one, or with this object. Discarding writes in that way is logged.
@@ -25,7 +25,7 @@ class ThreadTransactions {
   // nest, and the innermost of a database counts.
   class Scope {
    public:
-    Scope(const ThreadTransactions& owner, Transaction* transaction)
+    Scope(const ThreadTransactions& owner, TransactionBackend* transaction)
         : owner_(owner), transaction_(transaction) {}
     ~Scope() { innermost_ = outer_; }
     Scope(const Scope&) = delete;
@@ -35,7 +35,7 @@ class ThreadTransactions {
     friend ThreadTransactions;
 
     const ThreadTransactions& owner_;
-    Transaction* const transaction_;
+    TransactionBackend* const transaction_;
     const Scope* const outer_ = std::exchange(innermost_, this);
   };
 
@@ -43,16 +43,11 @@ class ThreadTransactions {
   ~ThreadTransactions();
 
   // Null if the calling thread has none; costs two loads while no thread has.
-  Transaction* mine(bool writes = false) {
+  TransactionBackend* mine(bool writes = false) {
     if (const Scope* const own = scope()) [[unlikely]]
       return own->transaction_ != nullptr && own->transaction_->is_open() ? own->transaction_
                                                                           : nullptr;
     return has_any() ? find(writes) : nullptr;
-  }
-  Transaction* mine_for_write(std::optional<Durability> durability) {
-    Transaction* const transaction = mine(true);
-    if (transaction != nullptr) transaction->require_durability(durability);
-    return transaction;
   }
   // The calling thread's innermost; null if it has none.
   const Scope* scope() const {
@@ -61,7 +56,8 @@ class ThreadTransactions {
     return at;
   }
   void bind(Transaction transaction);
-  void unbind();
+  // The calling thread must have one from bind().
+  Transaction unbind();
 
  private:
   class Life;
@@ -78,7 +74,7 @@ class ThreadTransactions {
   bool has_any() const {
     return count_.load(std::memory_order_acquire) != 0 && forks_ == fork_count();
   }
-  Transaction* find(bool writes);
+  TransactionBackend* find(bool writes);
   void set_has_writes(Bound& bound, bool has_writes) const;
   void report_discarded(Bound& bound) const;
 
@@ -90,4 +86,4 @@ class ThreadTransactions {
   std::map<uint64_t, Bound> by_thread_ ASHLAR_GUARDED_BY(mutex_);
 };
 
-}  // namespace ashlar
+}  // namespace ashlar::api

@@ -8,16 +8,15 @@
 #include <utility>
 
 #include "api/back_off.h"
+#include "api/engine_transaction.h"
 #include "ashlar/options.h"
-#include "ashlar/transaction.h"
 #include "base/epoch.h"
 #include "base/try.h"
 #include "db/engine.h"
 #include "index/index_catalogue.h"
-#include "txn/delegate.h"
 #include "txn/transaction_state.h"
 
-namespace ashlar {
+namespace ashlar::api {
 
 // A write to keys that no index covers goes straight to the engine. Others go with the entries of
 // the indexes, or as a transaction of their own, which writes the entries along.
@@ -29,11 +28,11 @@ class WritePath {
   WritePath(Engine& engine, const IndexCatalogue& indexes) : engine_(engine), indexes_(indexes) {}
 
   // Calls direct(rules), for a commit under these rules, or, if covered(IndexSet) says so,
-  // body(Transaction&) in a transaction; either again until it meets no other commit. Both return
-  // the same type, a Status or a Result.
+  // body(EngineTransaction&) in a transaction; either again until it meets no other commit. Both
+  // return the same type, a Status or a Result.
   template <typename Covered, typename Direct, typename Body>
   auto run(std::string_view key, const WriteOptions& options, const char* owner, Covered&& covered,
-           Direct&& direct, Body&& body) const -> std::invoke_result_t<Body&, Transaction&> {
+           Direct&& direct, Body&& body) const -> std::invoke_result_t<Body&, EngineTransaction&> {
     while (true) {
       uint64_t rules = engine_.write_rules();
       if (rules % 2 != 0) [[unlikely]] {
@@ -71,52 +70,41 @@ class WritePath {
 
   // As run_transaction(), for a body that changes only this key. Its commit runs it again if the
   // key has changed [TXN-9], so that the updates of a hot key share a sync.
-  template <typename Body, typename Outcome = std::invoke_result_t<const Body&, Transaction&>>
+  template <typename Body, typename Outcome = std::invoke_result_t<const Body&, EngineTransaction&>>
   Outcome run_on_key(std::string_view key, const WriteOptions& options, const char* owner,
                      const Body& body) const {
     std::optional<Outcome> outcome;
-    const std::function<Status(Transaction&)> change = [&](Transaction& transaction) {
+    const std::function<Status(EngineTransaction&)> change = [&](EngineTransaction& transaction) {
       return status_of(outcome.emplace(body(transaction)));
     };
-    ASHLAR_TRY(run_states(Isolation::kSerializable, options, owner,
-                          [&](const std::shared_ptr<TransactionState>& state) {
-                            state->allow_rebase();
-                            ASHLAR_TRY(rpc::change_key(*state, key, change));
-                            return state->commit();
-                          }));
+    const auto run = [&](EngineTransaction& transaction) {
+      return transaction.change_key(key, change);
+    };
+    ASHLAR_TRY(run_transaction(options, owner, run, Isolation::kSerializable));
     return *std::move(outcome);
   }
 
-  // Runs body(Transaction&) in a transaction, again until it meets no other.
+  // Runs body(EngineTransaction&) in a transaction, again until it meets no other.
   template <typename Body>
-  Status run_transaction(const WriteOptions& options, const char* owner, const Body& body) const {
-    return run_states(Isolation::kSnapshot, options, owner,
-                      [&](std::shared_ptr<TransactionState> state) {
-                        Transaction transaction(std::move(state));
-                        ASHLAR_TRY(body(transaction));
-                        return transaction.commit();
-                      });
-  }
-
- private:
-  template <typename Run>
-  Status run_states(Isolation isolation, const WriteOptions& options, const char* owner,
-                    const Run& run) const {
+  Status run_transaction(const WriteOptions& options, const char* owner, const Body& body,
+                         Isolation isolation = Isolation::kSnapshot) const {
     ASHLAR_TRY(engine_.check_process());
     for (BackOff back_off(engine_);; back_off.pause()) {
-      auto state = std::make_shared<TransactionState>(
+      EngineTransaction transaction(std::make_shared<TransactionState>(
           engine_,
           TransactionOptions{
               .isolation = isolation, .durability = options.durability, .owner = owner},
-          &indexes_);
-      state->set_validates_expiry(true);
-      Status done = run(std::move(state));
+          &indexes_));
+      transaction.state().set_validates_expiry(true);
+      Status done = body(transaction);
+      if (done.ok()) done = transaction.commit(false);
       if (!done.is(StatusCode::kConflict)) return done;
     }
   }
 
+ private:
   Engine& engine_;
   const IndexCatalogue& indexes_;
 };
 
-}  // namespace ashlar
+}  // namespace ashlar::api

@@ -49,9 +49,14 @@ std::string_view to_string(StatusCode code) {
 Status::Status(StatusCode code, std::string message)
     : state_(code == StatusCode::kOk ? nullptr : new State{code, std::move(message)}) {}
 
-Status::Status(StatusCode code, StatusSubcode subcode, std::string message)
-    : state_(code == StatusCode::kOk ? nullptr
-                                     : new State{code, std::move(message), false, subcode}) {}
+Status::Status(StatusCode code, StatusSubcode subcode, std::string message, std::string subject)
+    : state_(code == StatusCode::kOk
+                 ? nullptr
+                 : new State{code, std::move(message), false, subcode, std::move(subject)}) {}
+
+Status Status::with_message(std::string message) const {
+  return {code(), subcode(), std::move(message), std::string(subject())};
+}
 
 // Out of the way of those who pass success on, in whose code it would take more room than the rest.
 void Status::Deleter::operator()(const State* state) const noexcept {

@@ -15,6 +15,8 @@ enum class StatusSubcode : unsigned char {
   kUntaggedError,         // the server has answered ERR without naming a kind
   kUnreachable,           // a server or a folder's holder is gone, and the call had no effect
   kReplyLost,             // a folder's holder or a server ended after it was sent the call
+  kForbiddenCommand,      // a server's user may not run the command with any arguments
+  kMisreadPrefix,         // a query's prefix was meant as its filter
 };
 
 }  // namespace ashlar

@@ -157,7 +157,8 @@ Status BatchJob::Runner::open(Database& database, const std::function<bool()>& k
   ASHLAR_TRY_ASSIGN(const std::string repeat,
                     bulk::describe_repeat(database, change_, name_, keep_going));
   if (!repeat.empty()) return Status::invalid_argument(repeat);
-  Transaction transaction = database.begin_after(attempts_.conflicts(), {.owner = "in_batches"});
+  Transaction transaction =
+      DatabaseInternals::begin(database, {.owner = "in_batches"}, {attempts_.conflicts()});
   ASHLAR_TRY_ASSIGN(const std::optional<JobRecord> stored, bulk::read_record(transaction, key_));
   JobRecord record = stored.value_or(change_.new_record(new_run_));
   if (record.definition != change_.definition()) {
@@ -190,7 +191,8 @@ void BatchJob::Runner::adopt(JobRecord record) {
 
 // [JOB-1]
 Status BatchJob::Runner::commit_batch(Database& database, const bulk::KeyPage& page) {
-  Transaction transaction = database.begin_after(attempts_.conflicts(), {.owner = "in_batches"});
+  Transaction transaction =
+      DatabaseInternals::begin(database, {.owner = "in_batches"}, {attempts_.conflicts()});
   ASHLAR_TRY_ASSIGN(JobRecord record, read_own(transaction));
   adopt(record);
   if (record.finished || record.by_slot || record.position < page.from) {
@@ -216,7 +218,8 @@ Status BatchJob::Runner::commit_batch(Database& database, const bulk::KeyPage& p
 
 Status BatchJob::Runner::commit_slot_page(Database& database, const bulk::KeyPage& page) {
   ASHLAR_TRY_ASSIGN(const uint64_t total, bulk::count_changed(database, name_, record_));
-  Transaction transaction = database.begin_after(attempts_.conflicts(), {.owner = "in_batches"});
+  Transaction transaction =
+      DatabaseInternals::begin(database, {.owner = "in_batches"}, {attempts_.conflicts()});
   ASHLAR_TRY_ASSIGN(JobRecord record, read_own(transaction));
   if (!record.finished) {
     if (!page.keys.empty()) record.position = std::max(record.position, page.keys.back());
@@ -240,7 +243,7 @@ std::string BatchJob::Runner::done_text() const {
 Status BatchJob::Runner::give_up(Database& database, const Status& failure) {
   if (!is_open_) return failure;
   if (failure.is(StatusCode::kNotFound)) {
-    return {failure.code(), std::string(failure.message()) + "; running it again starts over"};
+    return failure.with_message(std::string(failure.message()) + "; running it again starts over");
   }
   // A mistaken call should leave nothing behind. If this fails, the job is only listed.
   const auto is_unused = [&](const JobRecord& stored) {
@@ -249,9 +252,9 @@ Status BatchJob::Runner::give_up(Database& database, const Status& failure) {
   if (changed_ == 0 && is_unused(record_)) (void)bulk::remove_record_if(database, key_, is_unused);
   const Status outcome(failure.code(), done_text() + ", and resumes when it is run again");
   const Status placed = failed_key_.empty() ? outcome : about_document(failed_key_, outcome);
-  return {failure.code(), std::string(failure.message()) +
+  return failure.with_message(std::string(failure.message()) +
                               (failed_key_.empty() ? "; " : "; stopped at ") +
-                              std::string(placed.message())};
+                              std::string(placed.message()));
 }
 
 Status BatchJob::Runner::complete(Database& database) {
@@ -262,8 +265,8 @@ Status BatchJob::Runner::complete(Database& database) {
     const Status removed = bulk::remove_record_if(database, key_, is_own);
     if (removed.ok()) return {};
     if (!CallScope::is_interrupted() && attempts_.note_failure(database, removed, 0).ok()) continue;
-    return {removed.code(), std::string(removed.message()) + "; " + done_text() +
-                                " and is finished: do not run it again, but remove it"};
+    return removed.with_message(std::string(removed.message()) + "; " + done_text() +
+                                " and is finished: do not run it again, but remove it");
   }
 }
 

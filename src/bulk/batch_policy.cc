@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <thread>
 
+#include "api/back_off.h"
 #include "api/database_internals.h"
+#include "env/posix/posix_env.h"
 
 namespace ashlar::bulk {
 namespace {
@@ -26,7 +28,7 @@ constexpr int kQuietProbes = 3;
 // batch has accepted the job before, so it is a replica during a failover.
 bool is_outage(const Database& database, const Status& failure, bool is_batch) {
   using enum StatusCode;
-  return DatabaseInternals::delegate(database) != nullptr &&
+  return DatabaseInternals::is_connected(database) &&
          (failure.is(kUncertain) || failure.is(kIoError) || failure.is(kBusy) ||
           failure.is(kAborted) || (is_batch && failure.is(kReadOnly)));
 }
@@ -43,7 +45,7 @@ Status Attempts::note_failure(const Database& database, const Status& failure, s
   if (keys > 0) batch_size_ = std::max<std::size_t>(1, keys / 2);
   if (failure.is(StatusCode::kConflict)) {
     if (++conflicts_ > kMaximumConflicts) return failure;
-    std::this_thread::sleep_for(Database::pause_after(conflicts_));
+    std::this_thread::sleep_for(pause_after(conflicts_, *real_env()));
     return {};
   }
   if (!is_outage(database, failure, keys > 0)) return keys > 1 ? Status() : failure;
@@ -70,7 +72,7 @@ void Pacer::pause(const Database& database, Clock::time_point start) {
 // reply, so the first half of the time does not count.
 bool Pacer::sees_writes(const Database& database, Clock::duration time) {
   std::this_thread::sleep_for(time / 2);
-  const Result<Statistics> before = DatabaseInternals::statistics(database);
+  const Result<Statistics> before = DatabaseInternals::backend(database).statistics();
   // A user may lack the permission, and each refusal is logged.
   if (before.status().is(StatusCode::kInvalidArgument)) next_probe_ = Clock::time_point::max();
   std::this_thread::sleep_for(time / 2);

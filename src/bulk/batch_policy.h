@@ -19,7 +19,7 @@ using Clock = std::chrono::steady_clock;
 class Attempts {
  public:
   std::size_t batch_size() const { return batch_size_; }
-  // For Database::begin_after().
+  // As api::Attempt::conflicts.
   int conflicts() const { return conflicts_; }
 
   void note_success();

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "api/match_probe.h"
+#include "api/checked_calls.h"
+#include "api/database_internals.h"
 #include "base/hash.h"
 #include "base/try.h"
 #include "document/json_text.h"
@@ -44,13 +45,9 @@ Status JobChange::prepare() {
 
 Status JobChange::check(const Database& database) const {
   const QueryOptions options;
-  const rpc::Call call{.method = update_ ? rpc::Method::kUpdateWhere : rpc::Method::kDeleteWhere,
-                       .key = prefix_,
-                       .value = filter_,
-                       .operand = update_ ? *update_ : std::string_view(),
-                       .query = &options};
-  const InnerCalls inner;
-  return check_call(call, probe_of(database, nullptr));
+  const QueryCall call{update_ ? QueryCall::Kind::kUpdate : QueryCall::Kind::kDelete, prefix_,
+                       filter_, &options, update_ ? *update_ : std::string_view()};
+  return check_call(call, api::probe_of(DatabaseInternals::backend(database), nullptr));
 }
 
 JobRecord JobChange::new_record(uint64_t run) const {

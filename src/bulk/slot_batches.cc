@@ -32,8 +32,8 @@ void work_in_parallel(std::size_t count, const std::function<bool(std::size_t)>&
 }  // namespace
 
 Result<bool> needs_slot_batches(Database& database) {
-  if (DatabaseInternals::delegate(database) == nullptr) return false;
-  Transaction probe = database.begin_after(0);
+  if (!DatabaseInternals::is_connected(database)) return false;
+  Transaction probe = DatabaseInternals::begin(database, {}, {0});
   if (const Status first = probe.exists(job_key("{a}")).status(); !first.ok()) {
     if (!first.is(StatusCode::kInvalidArgument)) return first;
     return Status::invalid_argument(std::string(first.message()) + "; a job needs the keys " +
@@ -102,7 +102,7 @@ Status SlotBatches::commit_batch(Database& database, const IsRunning& is_running
                                  std::size_t* tried) const {
   const std::string key = slot_key(record_prefix_, slot->number);
   Transaction transaction =
-      database.begin_after(slot->attempts.conflicts(), {.owner = "in_batches"});
+      DatabaseInternals::begin(database, {.owner = "in_batches"}, {slot->attempts.conflicts()});
   ASHLAR_TRY_ASSIGN(const std::optional<JobRecord> stored, read_record(transaction, key));
   // The slots' records are removed after the job has ended. So if the job is running after that
   // read, a missing record means that the slot has not begun.

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/release.h"
+#include "index/index_definition.h"
 
 namespace ashlar::c {
 namespace {
@@ -22,6 +23,7 @@ constexpr std::size_t kMaximumMessageBytes = 2047;
 struct LastFailure {
   ashlar_status code;
   char message[kMaximumMessageBytes + 1];
+  char index[kMaximumIndexNameBytes + 1];
 };
 constinit thread_local LastFailure last_failure{};
 
@@ -35,14 +37,19 @@ bool is_utf8_continuation(char byte) {
 
 }  // namespace
 
-ashlar_status fail(ashlar_status code, std::string_view message) noexcept {
+ashlar_status fail(ashlar_status code, std::string_view message, std::string_view index) noexcept {
   if (message.empty()) message = ashlar_status_name(code);
   std::size_t size = std::min(message.size(), kMaximumMessageBytes);
   while (size > 0 && size < message.size() && is_utf8_continuation(message[size])) --size;
   // A zero byte from a key would cut the message short.
   *std::ranges::replace_copy(message.substr(0, size), last_failure.message, '\0', '?').out = '\0';
+  last_failure.index[index.copy(last_failure.index, kMaximumIndexNameBytes)] = '\0';
   last_failure.code = code;
   return code;
+}
+
+std::string_view failed_index() {
+  return last_failure.index;
 }
 
 ashlar_status fail_with_exception() noexcept {
@@ -65,10 +72,10 @@ Status status_of_callback(const std::function<ashlar_status()>& callback) {
   if (code == ASHLAR_OK) return {};
   if (!is_status_code(code))
     return Status::aborted("the callback returned " + std::to_string(code));
+  if (code == last_failure.code)
+    return {static_cast<StatusCode>(code), {}, last_failure.message, last_failure.index};
   return {static_cast<StatusCode>(code),
-          code == last_failure.code
-              ? std::string(last_failure.message)
-              : std::string("the callback returned: ") + ashlar_status_name(code)};
+          std::string("the callback returned: ") + ashlar_status_name(code)};
 }
 
 char* copy_for_caller(std::string_view bytes) {

@@ -14,9 +14,13 @@
 namespace ashlar::c {
 
 // Records the calling thread's last failure, without allocating, and returns `code`.
-ashlar_status fail(ashlar_status code, std::string_view message) noexcept;
+ashlar_status fail(ashlar_status code, std::string_view message,
+                   std::string_view index = {}) noexcept;
 // The same for the exception that is being handled.
 ashlar_status fail_with_exception() noexcept;
+
+// The unique index that has caused that failure, or nothing.
+std::string_view failed_index();
 
 // Runs a user's callback that returns a code. The Status has the message of the call that failed in
 // it with that code, if there was one.
@@ -30,7 +34,8 @@ ashlar_status guarded(const Body& body) noexcept {
   try {
     const Status status = body();
     return status.ok() ? ASHLAR_OK
-                       : fail(static_cast<ashlar_status>(status.code()), status.message());
+                       : fail(static_cast<ashlar_status>(status.code()), status.message(),
+                              status.is(StatusCode::kDuplicate) ? status.subject() : "");
   } catch (...) {
     return fail_with_exception();
   }

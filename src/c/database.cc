@@ -75,7 +75,8 @@ ashlar_status ashlar_is_outdated(ashlar_db* db, bool* outdated) {
 ashlar_status ashlar_statistics(ashlar_db* db, char** json) {
   return produce_bytes(json, nullptr, [&]() -> Result<std::string> {
     ASHLAR_TRY_ASSIGN(const Database* database, use(db));
-    ASHLAR_TRY_ASSIGN(const Statistics statistics, DatabaseInternals::statistics(*database));
+    ASHLAR_TRY_ASSIGN(const Statistics statistics,
+                      DatabaseInternals::backend(*database).statistics());
     return statistics.to_json();
   });
 }

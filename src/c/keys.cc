@@ -229,9 +229,7 @@ ashlar_status ashlar_new_id(char** id) {
 }
 
 ashlar_status ashlar_duplicate_index(char** name) {
-  return produce_bytes(name, nullptr, [] {
-    return plain(duplicate_index(Status::duplicate(ashlar_error_message())));
-  });
+  return produce_bytes(name, nullptr, [] { return plain(std::string(failed_index())); });
 }
 
 }  // extern "C"

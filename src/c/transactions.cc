@@ -29,9 +29,8 @@ Status run_attempt(ashlar_db* db, Transaction transaction,
       {db, &ashlar_db::transactions}, std::make_shared<Transaction>(std::move(transaction)), true};
   Status status = status_of_callback([&] { return body(context, &txn); });
   if (status.ok() && txn.transaction->is_open()) return txn.transaction->commit();
-  Status sent = txn.transaction->confirm_writes();
   txn.transaction->rollback();
-  return sent.is(StatusCode::kConflict) ? sent : status;
+  return status;
 }
 
 }  // namespace

@@ -1,11 +1,9 @@
-// Database::connect() and get_each().
+// Database::connect().
 #include <algorithm>
 #include <utility>
 
 #include "api/database_internals.h"
-#include "ashlar/call_scope.h"
 #include "ashlar/path.h"
-#include "connect/connected_database.h"
 #include "connect/folder_server.h"
 #include "connect/shared_folder.h"
 
@@ -24,7 +22,7 @@ Result<std::unique_ptr<Database>> connect_to_server(std::string_view target,
         "BACKUPS --follow' on the server's host");
   }
   const auto make = [settings] { return std::make_shared<remote::Server>(settings); };
-  return sharing::connect_through(make, settings.url.to_string(), options.database);
+  return DatabaseInternals::connect(make, settings.url.to_string(), options.database);
 }
 
 Status check_connect_options(const ConnectOptions& options) {
@@ -57,13 +55,6 @@ Result<std::unique_ptr<Database>> Database::connect(Text target, const ConnectOp
   if (target.contains(":/") && !check_folder_path(target).ok())
     return connect_to_server(target, limited);
   return sharing::connect_to_folder(target, std::move(limited), options.database.read_only);
-}
-
-Result<rpc::Values> get_each(const Database& database, const argument_internal::Keys& given) {
-  const std::vector<std::string_view>& keys = given.views();
-  rpc::Delegate* const delegate = DatabaseInternals::delegate(database);
-  if (delegate == nullptr) return database.get_many(keys);
-  return delegate->ask<rpc::Values>({.method = rpc::Method::kGetMany, .number = 1, .keys = &keys});
 }
 
 }  // namespace ashlar

@@ -1,20 +1,15 @@
-// Runs a call on the public classes.
+// Runs a guest's call on a backend of the holder.
 #pragma once
 
-#include "remote/endpoint.h"
+#include "api/engine_transaction.h"
+#include "connect/call.h"
+#include "connect/holder_backend.h"
 
 namespace ashlar::sharing {
 
-using remote::Endpoint;
-using rpc::Answer;
-using rpc::answer_of;
-using rpc::Call;
-using rpc::Method;
-
-// The database must come from open().
-Result<Answer> execute(Database& database, const Call& call);
-Result<Answer> execute(Transaction& transaction, const Call& call);
-rpc::Scan open_cursor(const Database& database, const Call& call);
-rpc::Scan open_cursor(Transaction& transaction, const Call& call);
+// Not for writes, which need a receipt.
+Result<Answer> execute(HolderBackend& database, const Call& call);
+Result<Answer> execute(EngineTransaction& transaction, const Call& call);
+Scan open_cursor(Backend& backend, const Call& call);
 
 }  // namespace ashlar::sharing

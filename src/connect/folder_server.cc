@@ -46,7 +46,7 @@ std::optional<client::Url> read_url_file(const std::string& folder) {
   return url.ok() ? std::optional(*std::move(url)) : std::nullopt;
 }
 
-Result<std::shared_ptr<remote::Endpoint>> reach_server_socket(
+Result<std::shared_ptr<api::DatabaseBackend>> reach_server_socket(
     const std::shared_ptr<Rendezvous>& place, std::chrono::milliseconds timeout) {
   remote::Settings settings{.url = {.socket_path = place->short_path(kServerSocketName)},
                             .timeout = timeout};
@@ -58,7 +58,7 @@ Result<std::shared_ptr<remote::Endpoint>> reach_server_socket(
   return {std::move(server)};
 }
 
-Result<std::shared_ptr<remote::Endpoint>> reach_folder_server(
+Result<std::shared_ptr<api::DatabaseBackend>> reach_folder_server(
     const std::shared_ptr<Rendezvous>& place, const ConnectOptions& options) {
   std::optional<client::Url> url = read_url_file(place->folder());
   if (!url) return remote::unreachable({});

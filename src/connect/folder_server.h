@@ -19,12 +19,12 @@ Result<remote::Settings> server_settings(client::Url url, const ConnectOptions& 
 std::optional<client::Url> read_url_file(const std::string& folder);
 
 // Through the folder's socket, which needs no login. remote::unreachable() if no server listens.
-Result<std::shared_ptr<remote::Endpoint>> reach_server_socket(
+Result<std::shared_ptr<api::DatabaseBackend>> reach_server_socket(
     const std::shared_ptr<Rendezvous>& place, std::chrono::milliseconds timeout);
 
 // Through the URL of a server with --folder-socket false. The folder is locked.
 // remote::unreachable() unless a running server holds it.
-Result<std::shared_ptr<remote::Endpoint>> reach_folder_server(
+Result<std::shared_ptr<api::DatabaseBackend>> reach_folder_server(
     const std::shared_ptr<Rendezvous>& place, const ConnectOptions& options);
 
 }  // namespace ashlar::sharing

@@ -9,7 +9,9 @@
 #include "base/coding.h"
 #include "connect/request_queue.h"
 #include "connect/saved_rows.h"
-#include "remote/handles.h"
+#include "remote/process_owned.h"
+#include "remote/remote_transaction.h"
+#include "remote/write_queue.h"
 
 namespace ashlar::sharing {
 namespace {
@@ -27,7 +29,7 @@ Outcome or_lost(StatusCode code, Outcome outcome) {
                           : "the folder's holder has changed, which ends snapshots and ranges");
 }
 
-class GuestCursor final : public DocumentCursor {
+class GuestCursor final : public Cursor {
  public:
   GuestCursor(std::shared_ptr<HolderLink> link, const Call& call, StatusCode code_of_loss)
       : link_(std::move(link)),
@@ -41,16 +43,16 @@ class GuestCursor final : public DocumentCursor {
     best_effort([this] { ::unlink(link_->path_of_saved_rows(page_.cursor).c_str()); });
   }
 
-  static rpc::Scan open(std::shared_ptr<HolderLink> link, uint64_t source, const Call& call,
-                        StatusCode code_of_loss) {
+  static Scan open(std::shared_ptr<HolderLink> link, uint64_t source, const Call& call,
+                   StatusCode code_of_loss) {
     auto cursor = std::make_unique<GuestCursor>(std::move(link), call, code_of_loss);
     ASHLAR_TRY(cursor->fetch(source, call));
     cursor->next();
     return {std::move(cursor)};
   }
 
-  static rpc::Scan open_in(const std::shared_ptr<RequestQueue>& queue, const Call& call,
-                           StatusCode code_of_loss, bool validates_reads) {
+  static Scan open_in(const std::shared_ptr<RequestQueue>& queue, const Call& call,
+                      StatusCode code_of_loss, bool validates_reads) {
     auto cursor = std::make_unique<GuestCursor>(queue->link(), call, code_of_loss);
     if (validates_reads) {
       cursor->scan_ = queue->begin_scan();
@@ -77,7 +79,7 @@ class GuestCursor final : public DocumentCursor {
     token_ = rows_.prefixed();
     ++rows_shown_;
     valid_ = rows_.ok();
-    if (!valid_) status_ = rpc::mismatched_call();
+    if (!valid_) status_ = mismatched_call();
   }
   const Status& status() const override { return status_; }
   std::string resume_token() const override { return std::string(token_); }
@@ -103,7 +105,7 @@ class GuestCursor final : public DocumentCursor {
     return call;
   }
   Status take_page(Result<Reply> reply) {
-    ASHLAR_TRY_ASSIGN(page_, rpc::value_in<rpc::Page>(answer_in(std::move(reply))));
+    ASHLAR_TRY_ASSIGN(page_, value_in<Page>(answer_in(std::move(reply))));
     rows_ = ByteReader(page_.rows);
     return {};
   }
@@ -119,13 +121,13 @@ class GuestCursor final : public DocumentCursor {
   uint64_t scan_ = 0;
   uint64_t rows_shown_ = 0;
   std::unique_ptr<SavedRows> saved_;
-  rpc::Page page_;
+  Page page_;
   ByteReader rows_{std::string_view()};
   std::string_view token_;
   Status status_;
 };
 
-class GuestSnapshot final : public rpc::Delegate {
+class GuestSnapshot final : public GuestCalls<Backend> {
  public:
   GuestSnapshot(std::shared_ptr<HolderLink> link, uint64_t object)
       : link_(std::move(link)), object_(object) {}
@@ -134,7 +136,7 @@ class GuestSnapshot final : public rpc::Delegate {
   Result<Answer> run(const Call& call) override {
     return or_lost(StatusCode::kAborted, link_->run(object_, call));
   }
-  rpc::Scan scan(const Call& call) override {
+  Scan scan(const Call& call) override {
     return or_lost(StatusCode::kAborted,
                    GuestCursor::open(link_, object_, call, StatusCode::kAborted));
   }
@@ -146,7 +148,7 @@ class GuestSnapshot final : public rpc::Delegate {
 
 // It takes its slot before it begins. Under snapshot isolation, a later write to that slot's
 // receipt would be a conflict.
-class GuestTransaction final : public rpc::Delegate {
+class GuestTransaction final : public GuestCalls<remote::Counterpart> {
  public:
   GuestTransaction(std::shared_ptr<HolderLink> link, ReceiptSlots& slots, StatusCode code_of_loss)
       : link_(std::move(link)), slots_(slots), slot_(slots.take()), code_of_loss_(code_of_loss) {}
@@ -154,7 +156,7 @@ class GuestTransaction final : public rpc::Delegate {
     if (queue_ != nullptr) queue_->release();
   }
 
-  Status begin(const TransactionOptions& options, const rpc::Attempt& attempt) {
+  Status begin(const TransactionOptions& options, const Attempt& attempt) {
     const Call call{.method = Method::kBegin,
                     .number = std::max(attempt.conflicts, 0),
                     .reverse = attempt.rebases,
@@ -167,50 +169,61 @@ class GuestTransaction final : public rpc::Delegate {
       queue_->push(call);
       return {};
     }
-    ASHLAR_TRY_ASSIGN(const auto opened, rpc::value_in<rpc::Opened>(link_->run(0, call)));
+    ASHLAR_TRY_ASSIGN(const auto opened, value_in<Opened>(link_->run(0, call)));
     queue_ = std::make_shared<RequestQueue>(link_, opened.object);
     return {};
   }
 
+  Status replace(Bytes key, Bytes value) override {
+    return perform({Method::kReplace, key, value});
+  }
+  Status savepoint(Bytes name) override { return perform({Method::kSavepoint, name}); }
+  Status rollback_to(Bytes name) override { return perform({Method::kRollbackTo, name}); }
+  Status send_queue() override {
+    return queue_->has_writes() ? perform({Method::kConfirm}) : Status();
+  }
+  Status commit(bool needs_disk) override {
+    Status failure = or_lost(code_of_loss_, queue_->failure());
+    if (has_written_ && failure.ok()) return send_commit(needs_disk);
+    rollback();
+    return failure;
+  }
+  void rollback() override {
+    queue_->release();
+    slots_.give_back(slot_);
+  }
+
   Result<Answer> run(const Call& call) override {
-    const Status failure = or_lost(code_of_loss_, queue_->failure());
-    if (call.method == Method::kCommit && has_written_ && failure.ok()) return commit(call);
-    if (call.method == Method::kCommit || call.method == Method::kRollback) {
-      queue_->release();
-      slots_.give_back(slot_);
-      return answer_of(failure);
-    }
-    if (call.method == Method::kConfirm && !queue_->has_writes()) return Answer();
-    ASHLAR_TRY(failure);
+    ASHLAR_TRY(or_lost(code_of_loss_, queue_->failure()));
     has_written_ = has_written_ || is_write(call.method);
-    if (!call.is_queued) return answer_in(or_lost(code_of_loss_, queue_->exchange(call)));
+    if (!may_queue_call) return answer_in(or_lost(code_of_loss_, queue_->exchange(call)));
     queue_->push(call);
     return Answer();
   }
 
-  rpc::Scan scan(const Call& call) override {
+  Scan scan(const Call& call) override {
     ASHLAR_TRY(or_lost(code_of_loss_, queue_->failure()));
     return or_lost(code_of_loss_,
                    GuestCursor::open_in(queue_, call, code_of_loss_, validates_reads_));
   }
 
  private:
-  Result<Answer> commit(const Call& call) {
+  Status send_commit(bool needs_disk) {
     const auto send = [this](const Call& numbered) {
       return answer_in(queue_->exchange(numbered));
     };
-    Result<Answer> answer = or_lost(code_of_loss_, slots_.send_once(call, slot_, send));
-    if (!answer.ok() || is_on_disk_ || call.write.durability != Durability::kDisk) return answer;
+    ASHLAR_TRY(or_lost(code_of_loss_, slots_.send_once({Method::kCommit}, slot_, send)).status());
+    if (is_on_disk_ || !needs_disk) return {};
     // The holder has fixed the commit's durability at the beginning.
     const Status synced = link_->run(0, {.method = Method::kSync}).status();
-    return synced.ok() ? std::move(answer)
+    return synced.ok() ? Status()
                        : Status(StatusCode::kUncertain,
                                 "the commit may not be on disk: " + std::string(synced.message()));
   }
 
   const std::shared_ptr<HolderLink> link_;
   ReceiptSlots& slots_;
-  const rpc::Receipt slot_;
+  const Receipt slot_;
   const StatusCode code_of_loss_;
   std::shared_ptr<RequestQueue> queue_;  // null until begin() has succeeded
   bool has_written_ = false;
@@ -228,11 +241,13 @@ Result<Answer> Guest::run(const Call& call) {
   return slots_.send_once(write, slots_.take(), send);
 }
 
-rpc::Scan Guest::scan(const Call& call) {
-  return GuestCursor::open(link_, 0, call, StatusCode::kAborted);
+Scan Guest::scan(const Call& call) {
+  return remote::owned(GuestCursor::open(link_, 0, call, StatusCode::kAborted));
 }
 
-Result<Transaction> Guest::begin(const TransactionOptions& options, const rpc::Attempt& attempt) {
+Result<std::shared_ptr<TransactionBackend>> Guest::begin(const TransactionOptions& options,
+                                                         const Attempt& given) {
+  const Attempt attempt = remote::without_failing_queue(given);
   TransactionOptions sent = options;
   sent.durability = options.durability.value_or(durability_);
   auto transaction =
@@ -242,7 +257,7 @@ Result<Transaction> Guest::begin(const TransactionOptions& options, const rpc::A
 }
 
 Result<Snapshot> Guest::snapshot() {
-  ASHLAR_TRY_ASSIGN(const auto opened, ask<rpc::Opened>({.method = Method::kSnapshot}));
+  ASHLAR_TRY_ASSIGN(const auto opened, ask<Opened>({.method = Method::kSnapshot}));
   return remote::make_snapshot(std::make_shared<GuestSnapshot>(link_, opened.object),
                                opened.sequence);
 }

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "connect/guest_calls.h"
 #include "connect/holder_link.h"
 
 namespace ashlar::sharing {
@@ -12,7 +13,7 @@ namespace ashlar::sharing {
 //
 // Ownership: the slots must outlive it and its transactions.
 // Threads:   any.
-class Guest final : public Endpoint {
+class Guest final : public GuestCalls<DatabaseBackend> {
  public:
   // `durability` is for writes that name none.
   Guest(std::shared_ptr<HolderLink> link, ReceiptSlots& slots, Durability durability)
@@ -20,12 +21,40 @@ class Guest final : public Endpoint {
 
   Status reach() override { return perform(greeting()); }
   Result<Answer> run(const Call& call) override;
-  rpc::Scan scan(const Call& call) override;
-  Result<Transaction> begin(const TransactionOptions& options,
-                            const rpc::Attempt& attempt) override;
+  Result<std::shared_ptr<TransactionBackend>> begin(const TransactionOptions& options,
+                                                    const Attempt& attempt) override;
   Result<Snapshot> snapshot() override;
+  Result<Commits> commits_after(Bytes prefix, Bytes token,
+                                std::chrono::milliseconds wait) override {
+    return ask<Commits>(
+        {.method = Method::kChanges, .key = prefix, .value = token, .number = wait.count()});
+  }
+  Status create_index(Bytes name, const IndexOptions& options) override {
+    return perform({.method = Method::kCreateIndex, .key = name, .index = &options});
+  }
+  Status drop_index(Bytes name) override { return perform({Method::kDropIndex, name}); }
+  Status rebuild_index(Bytes name) override { return perform({Method::kRebuildIndex, name}); }
+  Result<std::vector<IndexInfo>> indexes() override {
+    return ask<std::vector<IndexInfo>>({Method::kIndexes});
+  }
+  Status flush() override { return perform({Method::kFlush}); }
+  Status sync() override { return perform({Method::kSync}); }
+  Status compact() override { return perform({Method::kCompact}); }
+  Status wait_for_background() override { return perform({Method::kWaitForBackground}); }
+  Result<VerifyReport> verify(const Progress& progress) override {
+    return ask<VerifyReport>({.method = Method::kVerify, .progress = &progress});
+  }
+  Result<Statistics> statistics() override { return ask<Statistics>({Method::kStatistics}); }
+  Result<uint64_t> approximate_size(Bytes from, Bytes to) override {
+    return ask<uint64_t>({Method::kApproximateSize, from, to});
+  }
+  // A guest makes its copies itself, with its own permissions.
+  Status checkpoint(Bytes /*destination*/) override { return mismatched_call(); }
+  Result<BackupInfo> backup(Bytes /*folder*/) override { return mismatched_call(); }
 
  private:
+  Scan scan(const Call& call) override;
+
   const std::shared_ptr<HolderLink> link_;
   ReceiptSlots& slots_;
   const Durability durability_;

@@ -342,7 +342,7 @@ Status GuestService::serve_request(Connection& connection, std::string_view mess
     return connection.send({.status = std::move(decoded)});
   }
   if (Status accepted = check_release(request); !accepted.ok())
-    return connection.send({.status = std::move(accepted)});
+    return connection.send({.status = std::move(accepted), .answer = std::string(release_name())});
   if (!has_room(request.call))
     return connection.send({.status = Status::busy("too many connections")});
   // The guest's answers to progress reports will overwrite the channel's buffer.

@@ -11,7 +11,7 @@ namespace ashlar::sharing {
 // The holder's own calls go straight to the engine, and need no receipts.
 //
 // Threads: any, except for close().
-class Holder final : public rpc::Delegate {
+class Holder {
  public:
   // Opens the database and begins to serve it. Errors are those of Database::open(). The marks
   // that it sets end with `place`.
@@ -20,11 +20,7 @@ class Holder final : public rpc::Delegate {
   Holder(std::shared_ptr<Rendezvous> place, std::unique_ptr<Database> database)
       : place_(std::move(place)), database_(std::move(database)), receipts_(*database_) {}
 
-  Result<Answer> run(const Call& call) override {
-    return execute_on_holder(*database_, receipts_, call);
-  }
-  rpc::Scan scan(const Call& call) override { return open_cursor(*database_, call); }
-  Database* database() const { return database_.get(); }
+  HolderBackend& backend() { return backend_; }
   Status close();
   // Guests look for another holder. The database stays open.
   void stop_serving() { service_.reset(); }
@@ -36,6 +32,7 @@ class Holder final : public rpc::Delegate {
   const std::shared_ptr<Rendezvous> place_;
   std::unique_ptr<Database> database_;
   ReceiptStore receipts_;
+  HolderBackend backend_{*database_, receipts_};
   std::unique_ptr<GuestService> service_;
 };
 

@@ -7,6 +7,7 @@
 #include "base/release.h"
 #include "base/wait_limit.h"
 #include "connect/saved_rows.h"
+#include "resp/error.h"
 
 namespace ashlar::sharing {
 namespace {
@@ -46,11 +47,11 @@ Status HolderLink::naming_holder(const Status& failure) const {
 }
 
 Status HolderLink::check_release(const Reply& welcome) const {
-  if (const auto* const release = std::get_if<std::string>(&welcome.answer))
-    return check_peer_release(holder_name() + ",", *release);
-  if (!welcome.status.is(StatusCode::kUnsupported)) return {};
-  const bool is_older = welcome.status.message() == rpc::mismatched_call().message();
-  return is_older ? check_peer_release(holder_name() + ",", {}) : naming_holder(welcome.status);
+  const auto* const release = std::get_if<std::string>(&welcome.answer);
+  // A holder that refuses this guest names itself too, unless it is older than 0.6.0.
+  if (release == nullptr && !welcome.status.is(StatusCode::kUnsupported)) return {};
+  ASHLAR_TRY(check_peer_release(holder_name() + ",", release != nullptr ? *release : ""));
+  return welcome.status.is(StatusCode::kUnsupported) ? naming_holder(welcome.status) : Status();
 }
 
 HolderLink::HolderLink(std::shared_ptr<Rendezvous> place, std::chrono::milliseconds timeout)
@@ -230,8 +231,13 @@ Progress progress_of(const Call& call) {
 
 Result<Answer> answer_in(Result<Reply> reply) {
   if (!reply.ok()) return std::move(reply).status();
-  if (!reply->status.ok()) return std::move(reply->status);
-  return std::move(reply->answer);
+  if (reply->status.ok()) return std::move(reply->answer);
+  std::string message(reply->status.message());
+  // A holder of 0.6.0 names an index as a server does.
+  const auto* const subject = std::get_if<std::string>(&reply->answer);
+  const redis::Error error = redis::error_of(reply->status);
+  return Status(reply->status.code(), {}, std::move(message),
+                subject != nullptr ? *subject : std::string(redis::index_of(error)));
 }
 
 }  // namespace ashlar::sharing

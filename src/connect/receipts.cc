@@ -2,11 +2,13 @@
 
 #include <random>
 
-#include "api/database_internals.h"
+#include "api/back_off.h"
 #include "base/coding.h"
 #include "base/format_version.h"
 #include "base/key_space.h"
+#include "connect/execute.h"
 #include "connect/wire.h"
+#include "query/listed_keys.h"
 #include "types/format_record.h"
 
 namespace ashlar::sharing {
@@ -34,9 +36,9 @@ Status ReceiptStore::enable() {
   return {};
 }
 
-Status ReceiptStore::add_receipt(Transaction& transaction, const rpc::Receipt& receipt,
+Status ReceiptStore::add_receipt(EngineTransaction& transaction, const Receipt& receipt,
                                  const Answer& answer) const {
-  TransactionState& state = *DatabaseInternals::state(transaction);
+  TransactionState& state = transaction.state();
   if (receipt.slot == 0 || state.writes().empty()) return {};
   std::string record;  // [SHARE-2]
   append_varint(&record, receipt.number);
@@ -44,19 +46,19 @@ Status ReceiptStore::add_receipt(Transaction& transaction, const rpc::Receipt& r
   return state.set(key_of_slot(receipt.slot), record, kReceiptLifetime);
 }
 
-Status ReceiptStore::commit(Transaction& transaction, const rpc::Receipt& receipt,
+Status ReceiptStore::commit(EngineTransaction& transaction, const Receipt& receipt,
                             const Answer& answer) {
-  if (receipt.slot != 0 && !DatabaseInternals::state(transaction)->writes().empty())
-    ASHLAR_TRY(enable());
+  if (receipt.slot != 0 && !transaction.state().writes().empty()) ASHLAR_TRY(enable());
   ASHLAR_TRY(add_receipt(transaction, receipt, answer));
-  return transaction.commit();
+  return transaction.commit(false);
 }
 
 Result<Answer> ReceiptStore::attempt(const Call& call) {
-  Transaction transaction =
-      database_.begin({.durability = call.write.durability, .owner = "guest"});
+  const auto begun = HolderBackend(database_, *this)
+                         .new_transaction({.durability = call.write.durability, .owner = "guest"});
+  EngineTransaction& transaction = *begun;
   const bool has_one_key = call.batch == nullptr && call.query == nullptr;
-  if (!has_one_key) DatabaseInternals::ignoring_expiry(transaction);
+  if (!has_one_key) transaction.ignoring_expiry();
   // Enabling receipts and correcting the clock commit, which a rebase cannot.
   if (!has_one_key || !is_enabled_ || call.method == Method::kExpire) {
     Result<Answer> answer = execute(transaction, call);
@@ -65,14 +67,12 @@ Result<Answer> ReceiptStore::attempt(const Call& call) {
   }
   // [TXN-9] The receipt has the answer, so a rebase writes it again too.
   Answer answer;
-  const std::function<Status(Transaction&)> change = [&](Transaction& on) -> Status {
+  const std::function<Status(EngineTransaction&)> change = [&](EngineTransaction& on) -> Status {
     ASHLAR_TRY_ASSIGN(answer, execute(on, call));
     return add_receipt(on, call.receipt, answer);
   };
-  TransactionState& state = *DatabaseInternals::state(transaction);
-  state.allow_rebase();
-  ASHLAR_TRY(rpc::change_key(state, call.key, change));
-  ASHLAR_TRY(transaction.commit());
+  ASHLAR_TRY(transaction.change_key(call.key, change));
+  ASHLAR_TRY(transaction.commit(false));
   return answer;
 }
 
@@ -84,13 +84,15 @@ Result<Answer> ReceiptStore::write(const Call& call) {
   for (BackOff back_off(engine);; back_off.pause()) {
     const uint64_t begun_ns = engine.env().monotonic_ns();
     Result<Answer> answer = attempt(call);
+    if (call.query != nullptr && answer.status().is(StatusCode::kTooLarge))
+      return advise_batches(call.value, answer.status());
     if (!answer.status().is(StatusCode::kConflict)) return answer;
     // Other writes are tried until they succeed.
     if (call.query != nullptr) ASHLAR_TRY(back_off.check_query_retry(begun_ns));
   }
 }
 
-Result<Answer> ReceiptStore::find(const rpc::Receipt& receipt) {
+Result<Answer> ReceiptStore::find(const Receipt& receipt) {
   // The answer must also hold after a power loss.
   ASHLAR_TRY(database_.sync());
   ASHLAR_TRY(enable());
@@ -104,26 +106,26 @@ Result<Answer> ReceiptStore::find(const rpc::Receipt& receipt) {
   return answer;
 }
 
-rpc::Receipt ReceiptSlots::take() {
+Receipt ReceiptSlots::take() {
   const Locked lock(mutex_);
   if (free_.empty()) return {random_id()};
-  const rpc::Receipt slot = free_.back();
+  const Receipt slot = free_.back();
   free_.pop_back();
   return slot;
 }
 
-void ReceiptSlots::give_back(const rpc::Receipt& slot) {
+void ReceiptSlots::give_back(const Receipt& slot) {
   const Locked lock(mutex_);
   free_.push_back(slot);
 }
 
-Result<Answer> ReceiptSlots::send_once(Call call, rpc::Receipt slot, const Send& send) {
+Result<Answer> ReceiptSlots::send_once(Call call, Receipt slot, const Send& send) {
   ++slot.number;
   call.receipt = slot;
   const auto sent = std::chrono::system_clock::now();
   Result<Answer> answer = send(call);
   if (answer.status().subcode() == StatusSubcode::kReplyLost) {  // [SHARE-3]
-    answer = folder_.run({.method = Method::kFindReceipt, .receipt = slot});
+    answer = find_({.method = Method::kFindReceipt, .receipt = slot});
     const bool is_recent = std::chrono::system_clock::now() - sent < kReceiptLifetime / 2;
     if (answer.status().is(StatusCode::kNotFound) && is_recent) {  // [SHARE-4]
       answer = remote::unreachable("the folder's holder has ended");

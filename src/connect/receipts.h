@@ -12,8 +12,9 @@
 #include <memory>
 #include <vector>
 
+#include "api/engine_transaction.h"
 #include "base/mutex.h"
-#include "connect/execute.h"
+#include "connect/call.h"
 
 namespace ashlar::sharing {
 
@@ -29,12 +30,12 @@ class ReceiptStore {
   Status enable();
   // Runs a write that belongs to no transaction.
   Result<Answer> write(const Call& call);
-  Status commit(Transaction& transaction, const rpc::Receipt& receipt, const Answer& answer);
+  Status commit(EngineTransaction& transaction, const Receipt& receipt, const Answer& answer);
   // kNotFound proves that the write had no effect.
-  Result<Answer> find(const rpc::Receipt& receipt);
+  Result<Answer> find(const Receipt& receipt);
 
  private:
-  Status add_receipt(Transaction& transaction, const rpc::Receipt& receipt,
+  Status add_receipt(EngineTransaction& transaction, const Receipt& receipt,
                      const Answer& answer) const;
   Result<Answer> attempt(const Call& call);
 
@@ -49,19 +50,19 @@ class ReceiptSlots {
  public:
   using Send = std::function<Result<Answer>(const Call& call)>;
 
-  // `folder` finds receipts through whichever process is its holder, and must outlive this object.
-  explicit ReceiptSlots(rpc::Delegate& folder) : folder_(folder) {}
+  // `find` asks whichever process is the folder's holder.
+  explicit ReceiptSlots(Send find) : find_(std::move(find)) {}
 
-  rpc::Receipt take();
-  void give_back(const rpc::Receipt& slot);
+  Receipt take();
+  void give_back(const Receipt& slot);
   // Sends a write or a commit with the slot's next number, and resolves a lost reply. Gives the
   // slot back unless the outcome is kUncertain. remote::unreachable() if the write had no effect.
-  Result<Answer> send_once(Call call, rpc::Receipt slot, const Send& send);
+  Result<Answer> send_once(Call call, Receipt slot, const Send& send);
 
  private:
-  rpc::Delegate& folder_;
+  const Send find_;
   Mutex mutex_;
-  std::vector<rpc::Receipt> free_ ASHLAR_GUARDED_BY(mutex_);
+  std::vector<Receipt> free_ ASHLAR_GUARDED_BY(mutex_);
 };
 
 // Never 0, and independent of the parent's numbers in a forked child.

@@ -12,30 +12,27 @@ namespace ashlar::sharing {
 namespace {
 
 // A holder whose replies get lost.
-class Receipts : public testing::Test, public rpc::Delegate {
+class Receipts : public testing::Test {
  protected:
-  Result<Answer> run(const Call& call) override { return execute_on_holder(*db_, store_, call); }
-  rpc::Scan scan(const Call& call) override { return open_cursor(*db_, call); }
-
   Result<int64_t> increment_and_lose_reply(bool arrives) {
     const auto send = [&](const Call& call) -> Result<Answer> {
       if (arrives) ASHLAR_TRY(store_.write(call).status());
       return Status(StatusCode::kUncertain, StatusSubcode::kReplyLost, "lost");
     };
     const Call call{.method = Method::kIncrement, .key = "n", .number = 1};
-    return rpc::value_in<int64_t>(slots_.send_once(call, slots_.take(), send));
+    return value_in<int64_t>(slots_.send_once(call, slots_.take(), send));
   }
 
   SimEnv env_{1};
   std::unique_ptr<Database> db_ =
       Database::open("db", {.memory_budget = 16 << 20, .env = &env_}).value();
   ReceiptStore store_{*db_};
-  ReceiptSlots slots_{*this};
+  ReceiptSlots slots_{[this](const Call& call) { return store_.find(call.receipt); }};
 };
 
 // [SHARE-2] [SHARE-4]
 TEST_F(Receipts, TellACommittedWriteFromOneThatNeverRan) {
-  ASSERT_TRUE(perform({.method = Method::kFeedToken}).ok());
+  ASSERT_TRUE(store_.enable().ok());
   for (int64_t sum = 1; sum <= 3; ++sum) {
     EXPECT_TRUE(remote::is_unreachable(increment_and_lose_reply(false).status()));
     EXPECT_EQ(*increment_and_lose_reply(true), sum);
@@ -48,7 +45,7 @@ TEST_F(Receipts, AreWrittenAfterAFeed) {
   ReceiptStore store(*db_);
   ASSERT_TRUE(
       store.write({.method = Method::kIncrement, .key = "n", .number = 7, .receipt = {1, 1}}).ok());
-  EXPECT_EQ(*rpc::value_in<int64_t>(store.find({1, 1})), 7);
+  EXPECT_EQ(*value_in<int64_t>(store.find({1, 1})), 7);
 }
 
 std::unique_ptr<Database> open_on(SimEnv& env) {
@@ -61,7 +58,7 @@ int64_t check_receipts(SimEnv& env, int64_t writes) {
   const int64_t last = std::stoll(db->get("n").value_or("0"));
   ReceiptStore store(*db);
   for (int64_t number = 1; number <= writes; ++number) {
-    const auto found = rpc::value_in<int64_t>(store.find({1, static_cast<uint64_t>(number)}));
+    const auto found = value_in<int64_t>(store.find({1, static_cast<uint64_t>(number)}));
     EXPECT_EQ(found.status().code(), number == last ? StatusCode::kOk : StatusCode::kNotFound);
     EXPECT_EQ(found.value_or(number), number);
   }
@@ -121,7 +118,7 @@ TEST_F(Receipts, HoldTheAnswerOfAWriteThatItsCommitHasMadeAgain) {
   const Result<Answer> answer =
       store_.write({.method = Method::kIncrement, .key = "n", .number = 1, .receipt = {1, 1}});
   DatabaseInternals::engine(*db_).set_relay(nullptr);
-  EXPECT_EQ(*rpc::value_in<int64_t>(answer), 11);
+  EXPECT_EQ(*value_in<int64_t>(answer), 11);
   EXPECT_EQ(intruder.commits, 2);  // so there was no second attempt
   ASSERT_TRUE(db_->sync().ok());
   SimRandom random(1);
@@ -131,7 +128,7 @@ TEST_F(Receipts, HoldTheAnswerOfAWriteThatItsCommitHasMadeAgain) {
     const auto after = env_.restart(crash.image(crash.random_fates(&random)), 1);
     const auto db = open_on(*after);
     const std::string sum = db->get("n").value_or("0");
-    const auto found = rpc::value_in<int64_t>(ReceiptStore(*db).find({1, 1}));
+    const auto found = value_in<int64_t>(ReceiptStore(*db).find({1, 1}));
     EXPECT_EQ(found.value_or(0), sum == "11" ? 11 : 0);
     EXPECT_TRUE(sum == "11" || (at < crash.operation_count() && (sum == "0" || sum == "10")));
   }

@@ -38,39 +38,39 @@ std::unique_ptr<SavedRows> SavedRows::open(const std::string& path, OpenMode mod
   return file.ok() ? std::make_unique<SavedRows>(*std::move(file)) : nullptr;
 }
 
-Status SavedRows::append(uint64_t rows_before, rpc::Page page) {
+Status SavedRows::append(uint64_t rows_before, Page page) {
   std::string record(kRecordHeaderBytes, '\0');
-  encode(rpc::Answer(std::move(page)), &record);
+  encode(Answer(std::move(page)), &record);
   store<uint64_t>(record.data(), rows_before);
   store<uint64_t>(record.data() + sizeof(uint64_t), record.size() - kRecordHeaderBytes);
   return file_->write(std::exchange(end_, end_ + record.size()), record);
 }
 
-Result<rpc::Page> SavedRows::find(uint64_t rows_before) {
+Result<Page> SavedRows::find(uint64_t rows_before) {
   ASHLAR_TRY_ASSIGN(const uint64_t size, file_->size());
   while (true) {
     char header[kRecordHeaderBytes];
     ASHLAR_TRY(file_->read(next_, header, sizeof(header)));
     const auto bytes = load<uint64_t>(header + sizeof(uint64_t));
-    if (bytes > size) return rpc::mismatched_call();
+    if (bytes > size) return mismatched_call();
     next_ += sizeof(header) + bytes;
     if (load<uint64_t>(header) != rows_before) continue;
     std::string message(bytes, '\0');
     ASHLAR_TRY(file_->read(next_ - bytes, message.data(), bytes));
-    rpc::Answer answer;
+    Answer answer;
     ASHLAR_TRY(decode(message, &answer));
-    return rpc::value_in<rpc::Page>(std::move(answer));
+    return value_in<Page>(std::move(answer));
   }
 }
 
-Result<rpc::Page> SavedRows::read(uint64_t rows_before) {
-  Result<rpc::Page> page = find(rows_before);
+Result<Page> SavedRows::read(uint64_t rows_before) {
+  Result<Page> page = find(rows_before);
   if (page.ok()) return page;
   return Status::aborted(
       "the folder's holder has ended, and could not save the rest of this range");
 }
 
-uint64_t count_rows(const rpc::Page& page) {
+uint64_t count_rows(const Page& page) {
   uint64_t strings = 0;
   for (ByteReader in(page.rows); in.ok() && in.left() > 0; ++strings) in.prefixed();
   return strings / 3;

@@ -4,9 +4,9 @@
 #include <memory>
 #include <string>
 
+#include "connect/call.h"
 #include "connect/rendezvous.h"
 #include "env/env.h"
-#include "txn/delegate.h"
 
 namespace ashlar::sharing {
 
@@ -23,19 +23,19 @@ class SavedRows {
   static std::unique_ptr<SavedRows> open(const std::string& path, OpenMode mode);
   explicit SavedRows(std::unique_ptr<File> file) : file_(std::move(file)) {}
 
-  Status append(uint64_t rows_before, rpc::Page page);
+  Status append(uint64_t rows_before, Page page);
   uint64_t appended_bytes() const { return end_; }
   // Reads forward only. kAborted unless a page begins exactly there, so no row is missed.
-  Result<rpc::Page> read(uint64_t rows_before);
+  Result<Page> read(uint64_t rows_before);
 
  private:
-  Result<rpc::Page> find(uint64_t rows_before);
+  Result<Page> find(uint64_t rows_before);
 
   const std::unique_ptr<File> file_;
   uint64_t next_ = 0;
   uint64_t end_ = 0;
 };
 
-uint64_t count_rows(const rpc::Page& page);
+uint64_t count_rows(const Page& page);
 
 }  // namespace ashlar::sharing

@@ -6,9 +6,9 @@
 #include <optional>
 #include <utility>
 
-#include "api/database_internals.h"
 #include "base/best_effort.h"
 #include "base/coding.h"
+#include "connect/execute.h"
 #include "connect/saved_rows.h"
 
 namespace ashlar::sharing {
@@ -25,9 +25,10 @@ struct Session::Source {
   std::unique_lock<std::mutex> lock() {
     return transaction ? std::unique_lock(mutex.native()) : std::unique_lock<std::mutex>();
   }
+  const Snapshot* moment() const { return snapshot ? &*snapshot : nullptr; }
 
   Mutex mutex;
-  std::optional<Transaction> transaction;
+  std::shared_ptr<EngineTransaction> transaction;
   // [TXN-10] Of the scans whose use the guest has not reported yet.
   std::map<uint64_t, std::shared_ptr<PrefetchedReads>> scans;
   std::optional<Snapshot> snapshot;
@@ -38,9 +39,7 @@ struct Session::Source {
 class Session::Prefetching {
  public:
   Prefetching(const Source& source, PrefetchedReads* reads)
-      : state_(reads != nullptr && source.transaction
-                   ? DatabaseInternals::state(*source.transaction).get()
-                   : nullptr) {
+      : state_(reads != nullptr && source.transaction ? &source.transaction->state() : nullptr) {
     if (state_ != nullptr) state_->record_through(reads);
   }
   ~Prefetching() {
@@ -60,18 +59,17 @@ struct Session::Object {
   ~Object() {
     const auto turn = source->lock();
     cursor.reset();
-    std::optional<Transaction>& transaction = source->transaction;
-    if (!is_cursor && transaction) transaction->rollback();
+    if (!is_cursor && source->transaction) source->transaction->rollback();
   }
 
-  rpc::Page read_page(int64_t rows, const Progress& call_progress) {
+  Page read_page(int64_t rows, const Progress& call_progress) {
     const Locked lock(mutex);
     if (rows_sent == rows_read) {
-      rpc::Page page = advance(rows, call_progress);
+      Page page = advance(rows, call_progress);
       rows_sent = rows_read;
       return page;
     }
-    Result<rpc::Page> page = saved != nullptr ? saved->read(rows_sent) : rpc::mismatched_call();
+    Result<Page> page = saved != nullptr ? saved->read(rows_sent) : mismatched_call();
     if (!page.ok()) return {.end = page.status()};
     rows_sent += count_rows(*page);
     return *std::move(page);
@@ -95,10 +93,10 @@ struct Session::Object {
   }
 
   // The cursor stays on the page's last row, so that a transaction has read no further.
-  rpc::Page advance(int64_t rows, const Progress& call_progress) ASHLAR_REQUIRES(mutex) {
+  Page advance(int64_t rows, const Progress& call_progress) ASHLAR_REQUIRES(mutex) {
     const auto turn = source->lock();
     progress = &call_progress;
-    rpc::Page page{.cursor = 1};
+    Page page{.cursor = 1};
     if (reads != nullptr) reads->record(UINT64_MAX);  // the guest has taken all rows so far
     const Prefetching prefetching(*source, reads.get());
     for (; rows > 0 && cursor->valid() && page.rows.size() < kRowPageBytes; --rows) {
@@ -109,7 +107,7 @@ struct Session::Object {
       if (!cursor->valid()) break;
       ++rows_read;
       append_prefixed(&page.rows, cursor->entry().key);
-      append_prefixed(&page.rows, cursor->entry().value);
+      append_prefixed(&page.rows, has_values ? cursor->entry().value : "");
       append_prefixed(&page.rows, cursor->resume_token());
     }
     if (cursor->valid()) return page;
@@ -118,8 +116,9 @@ struct Session::Object {
 
   const std::shared_ptr<Source> source;
   const bool is_cursor;
+  bool has_values = true;
   std::shared_ptr<PrefetchedReads> reads;  // may be null
-  std::unique_ptr<DocumentCursor> cursor;
+  std::unique_ptr<Cursor> cursor;
   const Progress* progress = nullptr;  // of the call that moves the cursor
   Mutex mutex;
   bool has_started ASHLAR_GUARDED_BY(mutex) = false;
@@ -175,14 +174,14 @@ uint64_t Session::save_pages(const Rendezvous& place, uint64_t session, const Pr
 
 Result<Answer> Session::open(const Call& call, uint64_t number) {
   auto source = std::make_shared<Source>();
-  rpc::Opened opened;
+  Opened opened;
   if (call.method == Method::kBegin) {
-    source->transaction = DatabaseInternals::begin(database_, *call.transaction,
-                                                   {static_cast<int>(call.number), call.reverse});
+    source->transaction =
+        database_.new_transaction(*call.transaction, {static_cast<int>(call.number), call.reverse});
     source->may_write = !call.transaction->read_only;
     opened.sequence = kTakesQueues;
   } else {
-    opened.sequence = source->snapshot.emplace(database_.snapshot()).sequence();
+    opened.sequence = source->snapshot.emplace(database_.engine().take_snapshot()).sequence();
   }
   opened.object = add(std::make_shared<Object>(std::move(source), false), number);
   return Answer(opened);
@@ -192,6 +191,7 @@ Result<Answer> Session::scan(const std::shared_ptr<Source>& source, const Call& 
                              uint64_t number, const Progress& progress) {
   auto object = std::make_shared<Object>(source, true);
   object->progress = &progress;
+  object->has_values = call.method != Method::kKeys;
   // The cursor keeps its callback for later calls.
   QueryOptions query = call.query != nullptr ? *call.query : QueryOptions();
   query.progress = [of = object.get()](uint64_t rows) { return (*of->progress)(rows, 0); };
@@ -199,19 +199,20 @@ Result<Answer> Session::scan(const std::shared_ptr<Source>& source, const Call& 
   lasting.query = &query;
   {
     const auto turn = source->lock();
-    std::optional<Transaction>& transaction = source->transaction;
+    EngineTransaction* const transaction = source->transaction.get();
+    HolderBackend reader = database_.at(source->moment());
     if (transaction && number != 0) {
       std::shared_ptr<PrefetchedReads>& reads = source->scans[number];
-      if (reads != nullptr) return rpc::mismatched_call();
+      if (reads != nullptr) return mismatched_call();
       object->reads = reads = std::make_shared<PrefetchedReads>();
     }
     const Prefetching prefetching(*source, object->reads.get());
-    rpc::Scan cursor =
-        transaction ? open_cursor(*transaction, lasting) : open_cursor(database_, lasting);
+    Scan cursor = transaction ? open_cursor(*transaction, lasting) : open_cursor(reader, lasting);
     if (object->reads != nullptr) object->reads->end_step();
     ASHLAR_TRY_ASSIGN(object->cursor, std::move(cursor));
+    ASHLAR_TRY(object->cursor->status());
   }
-  rpc::Page page = object->read_page(call.number, progress);
+  Page page = object->read_page(call.number, progress);
   if (page.cursor != 0) page.cursor = add(std::move(object));
   return Answer(std::move(page));
 }
@@ -226,21 +227,19 @@ Result<Answer> Session::run_on(Source& source, const Call& call, uint64_t scan) 
     }
     if (call.method != Method::kCommit) return execute(*source.transaction, call);
     for (const auto& [number, reads] : source.scans) reads->record(UINT64_MAX);
-    return answer_of(receipts_.commit(*source.transaction, call.receipt, {}));
+    return answer_of(database_.receipts().commit(*source.transaction, call.receipt, {}));
   }
   if (call.method == Method::kBegin || call.method == Method::kSnapshot) return open(call);
-  // A guest makes its copies itself, with its own permissions.
-  if (call.method == Method::kCheckpoint || call.method == Method::kBackup)
-    return rpc::mismatched_call();
-  return is_write(call.method) ? receipts_.write(call)
-                               : execute_on_holder(database_, receipts_, call);
+  if (is_write(call.method)) return database_.receipts().write(call);
+  HolderBackend reader = database_.at(source.moment());
+  return execute(reader, call);
 }
 
 Result<Answer> Session::run(const Request& request, const std::shared_ptr<Object>& object,
                             const Progress& progress) {
   Call call = request.call;
   if (object != nullptr && object->is_cursor) {
-    rpc::Page page = object->read_page(call.number, progress);
+    Page page = object->read_page(call.number, progress);
     if (page.cursor == 0) {
       release(request.object);
     } else {
@@ -250,12 +249,10 @@ Result<Answer> Session::run(const Request& request, const std::shared_ptr<Object
   }
   const std::shared_ptr<Source> source =
       object != nullptr ? object->source : std::make_shared<Source>();
-  if (const std::optional<Snapshot>& snapshot = source->snapshot) call.snapshot = &*snapshot;
   call.progress = &progress;
   QueryOptions query;
   if (call.query != nullptr) {
     query = *std::exchange(call.query, &query);
-    query.snapshot = call.snapshot;
     query.progress = [&](uint64_t rows) { return progress(rows, 0); };
   }
   return is_scan(call.method) ? scan(source, call, request.scan, progress)
@@ -278,7 +275,6 @@ bool Session::run_queued(std::string_view requests, const Progress& progress) {
 }
 
 Reply Session::serve(const Request& request, const Progress& progress) {
-  const InnerCalls of_guest;
   bool has_run = false;
   best_effort([&] { has_run = run_queued(request.queued, progress); });
   if (!has_run) {
@@ -293,17 +289,11 @@ Reply Session::serve(const Request& request, const Progress& progress) {
   if (request.call.method == Method::kCommit) release(request.object);
   Result<Answer> answer = run(request, object, progress);
   const uint64_t done = request.queued.empty() ? 0 : 1;
-  if (!answer.ok()) return {.status = std::move(answer).status(), .done = done};
-  return {.answer = *std::move(answer), .done = done};
-}
-
-Result<Answer> execute_on_holder(Database& database, ReceiptStore& receipts, const Call& call) {
-  if (call.method == Method::kFindReceipt) return receipts.find(call.receipt);
-  // The raise is a commit, which would otherwise take a sequence number among those of the feed.
-  if (call.method == Method::kFeedToken || call.method == Method::kChanges) {
-    ASHLAR_TRY(receipts.enable());
+  if (!answer.ok()) {
+    return {
+        .status = answer.status(), .answer = std::string(answer.status().subject()), .done = done};
   }
-  return execute(database, call);
+  return {.answer = *std::move(answer), .done = done};
 }
 
 }  // namespace ashlar::sharing

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "base/mutex.h"
-#include "connect/receipts.h"
+#include "connect/holder_backend.h"
 #include "connect/rendezvous.h"
 #include "connect/wire.h"
 
@@ -18,7 +18,7 @@ namespace ashlar::sharing {
 // Threads:   any.
 class Session {
  public:
-  Session(Database& database, ReceiptStore& receipts) : database_(database), receipts_(receipts) {}
+  Session(Database& database, ReceiptStore& receipts) : database_(database, receipts) {}
 
   // `progress` is valid during the call.
   Reply serve(const Request& request, const Progress& progress);
@@ -47,15 +47,11 @@ class Session {
   Result<Answer> scan(const std::shared_ptr<Source>& source, const Call& call, uint64_t number,
                       const Progress& progress);
 
-  Database& database_;
-  ReceiptStore& receipts_;
+  HolderBackend database_;
   mutable Mutex mutex_;
   // Starts at random, so that a number from an earlier session finds nothing.
   uint64_t last_object_ ASHLAR_GUARDED_BY(mutex_) = random_id() / 2;
   std::map<uint64_t, std::shared_ptr<Object>> objects_ ASHLAR_GUARDED_BY(mutex_);
 };
-
-// As execute(), and also finds receipts.
-Result<Answer> execute_on_holder(Database& database, ReceiptStore& receipts, const Call& call);
 
 }  // namespace ashlar::sharing

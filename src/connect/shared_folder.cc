@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "ashlar/path.h"
-#include "connect/connected_database.h"
+#include "base/limits.h"
 #include "connect/folder_role.h"
 #include "connect/folder_server.h"
 #include "connect/guest.h"
-#include "connect/own_route.h"
+#include "connect/held.h"
 #include "env/posix/posix_env.h"
 #include "version/file_names.h"
 
@@ -37,7 +37,7 @@ Status create_folder(const std::string& folder) {
 }
 
 Status with_remark(const Status& failure, std::string_view remark) {
-  return {failure.code(), failure.subcode(), std::string(failure.message()).append(remark)};
+  return failure.with_message(std::string(failure.message()).append(remark));
 }
 
 Status locked_out(std::string message) {
@@ -45,8 +45,8 @@ Status locked_out(std::string message) {
 }
 
 // Lets the election go on while the server is unreachable.
-Result<std::shared_ptr<Endpoint>> or_retry(const std::string& folder,
-                                           Result<std::shared_ptr<Endpoint>> outcome) {
+Result<std::shared_ptr<DatabaseBackend>> or_retry(
+    const std::string& folder, Result<std::shared_ptr<DatabaseBackend>> outcome) {
   if (!remote::is_unreachable(outcome.status())) return outcome;
   return locked_out(folder +
                     ": its server does not answer: " + std::string(outcome.status().message()));
@@ -96,7 +96,7 @@ Result<std::unique_ptr<Database>> connect_to_folder(std::string_view target, Con
   const auto make = [folder = place->folder(), identity = place->identity(), options, yields] {
     return std::make_shared<SharedFolder>(folder, identity, options, yields);
   };
-  return connect_through(make, std::move(path), options.database);
+  return DatabaseInternals::connect(make, std::move(path), options.database);
 }
 
 std::chrono::milliseconds SharedFolder::timeout() const {
@@ -121,7 +121,7 @@ Result<SharedFolder::Route> SharedFolder::take_over(bool creates) {
   options.read_only = false;
   options.lock_wait = {};
   is_opening_ = true;
-  rpc::DirectGate* const gate = gate_->is_empty() ? gate_.get() : nullptr;
+  DirectGate* const gate = gate_->is_empty() ? gate_.get() : nullptr;
   ASHLAR_TRY_ASSIGN(auto tenure, Tenure::start(*place_, options, yields_, gate));
   std::erase_if(tenures_, [this](const std::unique_ptr<Tenure>& earlier) {
     if (!earlier->has_ended()) return false;
@@ -219,24 +219,20 @@ Result<SharedFolder::Route> SharedFolder::route_other_than(const Route& failed,
   }
 }
 
-template <typename Use>
-auto SharedFolder::on_route(const Use& use, bool prefers_socket)
-    -> decltype(use(std::declval<Endpoint&>())) {
-  using Outcome = decltype(use(std::declval<Endpoint&>()));
+template <typename Direct, typename Routed>
+auto SharedFolder::on_route(const Direct& direct, const Routed& routed, bool prefers_socket)
+    -> std::invoke_result_t<const Routed&, DatabaseBackend&> {
+  using Outcome = std::invoke_result_t<const Routed&, DatabaseBackend&>;
   const auto enter = [&] {
-    return prefers_socket && has_socket_ ? rpc::DirectGate::Use() : local();
+    return prefers_socket && has_socket_ ? DirectGate::Use() : gate_->enter();
   };
-  const auto run_directly = [&](rpc::DirectGate::Use held) {
-    OwnRoute own(gate_, std::move(held));
-    return use(own);
-  };
-  if (auto held = enter()) return run_directly(std::move(held));
+  if (auto held = enter()) return direct(std::move(held));
   return timer_.run([&](Clock::time_point since) -> Outcome {
     for (Route failed;;) {
       ASHLAR_TRY_ASSIGN(Route route, route_other_than(failed, since, false));
-      if (auto held = enter()) return run_directly(std::move(held));
-      Outcome outcome = use(*route);
-      if (!remote::is_unreachable(outcome.status())) return outcome;
+      if (auto held = enter()) return direct(std::move(held));
+      Outcome outcome = routed(*route);
+      if (!remote::is_unreachable(status_of(outcome))) return outcome;
       // The time counts from the last sign of life, which may have come late in a long query.
       if (failed == nullptr)
         since = Clock::now() - (timeout() - std::min(timeout(), WaitLimit::left()));
@@ -251,39 +247,77 @@ Status SharedFolder::reach() {
       .status();
 }
 
-// Reads the files beside the holder, so that the copy is written with this process's permissions.
-Result<Answer> SharedFolder::copy_files(const Call& call) {
-  // The flush spares this process the replay of the WAL. The copy is complete without it.
-  (void)perform({.method = Method::kFlush});
-  const Options options{.memory_budget = options_.database.memory_budget, .read_only = true};
-  for (int attempts = 1;; ++attempts) {
-    const auto view = Database::open(folder_, options);
-    Result<Answer> answer = view.ok() ? execute(**view, call) : view.status();
-    if (!answer.status().is(StatusCode::kBusy) || attempts == kMaximumCopyAttempts) return answer;
-  }
-}
-
-Result<Answer> SharedFolder::run(const Call& call) {
-  const bool copies = call.method == Method::kCheckpoint || call.method == Method::kBackup;
-  if (copies) {
-    const auto use = gate_->enter();
-    return use ? gate_->holder().run(call) : copy_files(call);
-  }
-  return on_route([&](Endpoint& route) { return route.run(call); });
+Status SharedFolder::via(const WriteOptions* /*write*/, const Use& use) {
+  return on_route([&](const DirectGate::Use& held) { return use(*held); }, use);
 }
 
 // A guest's loop outlasts a handover, while a direct one would delay it.
-rpc::Scan SharedFolder::scan(const Call& call) {
-  return on_route([&](Endpoint& route) { return route.scan(call); }, options_.database.read_only);
+Scan SharedFolder::via_scan(const Open& open) {
+  const auto direct = [&](DirectGate::Use held) {
+    Scan rows = open(*held);
+    return hold_rows(std::move(held), std::move(rows));
+  };
+  return on_route(direct, open, options_.database.read_only);
 }
 
-Result<Transaction> SharedFolder::begin(const TransactionOptions& options,
-                                        const rpc::Attempt& attempt) {
-  return on_route([&](Endpoint& route) { return route.begin(options, attempt); });
+Result<PinnedValue> SharedFolder::get_pinned(Bytes key, const std::shared_ptr<void>* leases) {
+  DirectGate::Use held = gate_->enter();
+  if (!held) return Backend::get_pinned(key, leases);
+  Result<PinnedValue> value = held->get_pinned(key, leases);
+  if (!value.ok() || value->size() < kLargeValueBytes) return value;  // a copy
+  struct Pin {
+    std::shared_ptr<void> lease;
+    DirectGate::Use use;
+    PinnedValue value;
+  };
+  const auto pin = std::make_shared<Pin>(leases[ShardedCounter::this_thread_shard()],
+                                         std::move(held), *std::move(value));
+  return PinnedValue(pin->value.view(), pin);
+}
+
+Result<std::shared_ptr<TransactionBackend>> SharedFolder::begin(const TransactionOptions& options,
+                                                                const Attempt& attempt) {
+  const auto begin_on = [&](DatabaseBackend& route) { return route.begin(options, attempt); };
+  const auto direct = [&](DirectGate::Use held) -> Result<std::shared_ptr<TransactionBackend>> {
+    ASHLAR_TRY_ASSIGN(auto begun, begin_on(*held));
+    return hold_transaction(std::move(held), std::move(begun));
+  };
+  return on_route(direct, begin_on);
 }
 
 Result<Snapshot> SharedFolder::snapshot() {
-  return on_route([](Endpoint& route) { return route.snapshot(); });
+  return on_route([&](DirectGate::Use held) { return hold_snapshot(gate_, std::move(held)); },
+                  [](DatabaseBackend& route) { return route.snapshot(); });
+}
+
+Result<Answer> SharedFolder::find_receipt(const Call& call) {
+  const auto ask = [&](DatabaseBackend& route) -> Result<Answer> {
+    if (auto* const guest = dynamic_cast<Guest*>(&route)) return guest->run(call);
+    return Status::unsupported("ashlar-server has taken over the folder");
+  };
+  return on_route([&](const DirectGate::Use& held) { return held->receipts().find(call.receipt); },
+                  ask);
+}
+
+// A guest reads the files beside the holder, so that the copy is written with its own permissions.
+auto SharedFolder::copy_files(const auto& copy) {
+  if (const DirectGate::Use held = gate_->enter()) return copy(*held);
+  // The flush spares this process the replay of the WAL. The copy is complete without it.
+  (void)flush();
+  const Options options{.memory_budget = options_.database.memory_budget, .read_only = true};
+  for (int attempts = 1;; ++attempts) {
+    const auto view = Database::open(folder_, options);
+    auto copied = view.ok() ? copy(DatabaseInternals::backend(**view)) : view.status();
+    if (!status_of(copied).is(StatusCode::kBusy) || attempts == kMaximumCopyAttempts) return copied;
+  }
+}
+
+Status SharedFolder::checkpoint(Bytes destination) {
+  return copy_files([&](DatabaseBackend& files) { return files.checkpoint(destination); });
+}
+
+Result<BackupInfo> SharedFolder::backup(Bytes folder) {
+  return copy_files([&](DatabaseBackend& files) { return files.backup(folder); });
 }
 
 void SharedFolder::close_tenure(Tenure& tenure) {

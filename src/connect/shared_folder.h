@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "api/forwarder.h"
 #include "base/mutex.h"
 #include "connect/receipts.h"
 #include "connect/rendezvous.h"
@@ -27,7 +28,7 @@ Result<std::unique_ptr<Database>> connect_to_folder(std::string_view target, Con
 // again.
 //
 // Threads: any, except for reach() and close().
-class SharedFolder final : public Endpoint {
+class SharedFolder final : public DatabaseForwarder {
  public:
   // `folder` is absolute and has no symbolic link. Calls fail once it has another identity.
   SharedFolder(std::string folder, Rendezvous::Identity identity, ConnectOptions options,
@@ -39,21 +40,26 @@ class SharedFolder final : public Endpoint {
 
   // Only this call may create the database.
   Status reach() override;
-  Result<Answer> run(const Call& call) override;
-  rpc::Scan scan(const Call& call) override;
-  Result<Transaction> begin(const TransactionOptions& options,
-                            const rpc::Attempt& attempt) override;
+  Result<PinnedValue> get_pinned(Bytes key, const std::shared_ptr<void>* leases) override;
+  Result<std::shared_ptr<TransactionBackend>> begin(const TransactionOptions& options,
+                                                    const Attempt& attempt) override;
   Result<Snapshot> snapshot() override;
-  rpc::DirectGate::Use local() override { return gate_->enter(); }
+  Status checkpoint(Bytes destination) override;
+  Result<BackupInfo> backup(Bytes folder) override;
+  bool holds_folder() override { return static_cast<bool>(gate_->enter()); }
   Status close() override;
 
  private:
   using Clock = std::chrono::steady_clock;
-  using Route = std::shared_ptr<Endpoint>;
+  using Route = std::shared_ptr<DatabaseBackend>;
 
-  template <typename Use>
-  auto on_route(const Use& use, bool prefers_socket = false)
-      -> decltype(use(std::declval<Endpoint&>()));
+  // Calls direct(DirectGate::Use) or routed(DatabaseBackend&), which return the same type.
+  template <typename Direct, typename Routed>
+  auto on_route(const Direct& direct, const Routed& routed, bool prefers_socket = false)
+      -> std::invoke_result_t<const Routed&, DatabaseBackend&>;
+  Status via(const WriteOptions* write, const Use& use) override;
+  Scan via_scan(const Open& open) override;
+  Result<Answer> find_receipt(const Call& call);
   Result<Route> route_other_than(const Route& failed, Clock::time_point since, bool is_first);
   Result<Route> try_election(const Route& failed, Clock::time_point since, bool is_first);
   Result<Route> try_routes(Clock::time_point since, bool creates);
@@ -63,15 +69,15 @@ class SharedFolder final : public Endpoint {
   bool holder_lacks_archive() const;
   std::chrono::milliseconds timeout() const;
   bool has_timed_out(Clock::time_point since) const;
-  Result<Answer> copy_files(const Call& call);
+  auto copy_files(const auto& copy);
 
   const std::string folder_;
   const Rendezvous::Identity identity_;
   const ConnectOptions options_;
   const bool yields_;
-  ReceiptSlots slots_{*this};
+  ReceiptSlots slots_{std::bind_front(&SharedFolder::find_receipt, this)};
   remote::CallTimer timer_{timeout()};
-  const std::shared_ptr<rpc::DirectGate> gate_ = std::make_shared<rpc::DirectGate>();
+  const std::shared_ptr<DirectGate> gate_ = std::make_shared<DirectGate>();
   std::atomic<bool> is_opening_{false};
   std::atomic<bool> has_socket_{true};
 

@@ -10,7 +10,7 @@ namespace ashlar::sharing {
 
 Result<std::unique_ptr<Tenure>> Tenure::start(const Rendezvous& handle_place,
                                               const Options& options, bool yields,
-                                              rpc::DirectGate* gate) {
+                                              DirectGate* gate) {
   const std::string& folder = handle_place.folder();
   // An engine of this process that has lost its lock is kept from its files by the spelling of
   // their path. Another spelling leaves that in force.
@@ -29,7 +29,7 @@ Result<std::unique_ptr<Tenure>> Tenure::start(const Rendezvous& handle_place,
     return Status::io_error("cannot listen on a socket in " + folder);
   auto tenure = std::make_unique<Tenure>(place, holder, yields, gate);
   if (is_servers) tenure->server_mark_ = Rendezvous::Mark::kServer;
-  if (gate != nullptr) gate->open(holder->database(), holder.get());
+  if (gate != nullptr) gate->open(&holder->backend());
   if (holder->is_serving()) {
     tenure->watch_.emplace([own = tenure.get()] { return own->try_to_end(); });
   } else {
@@ -40,7 +40,7 @@ Result<std::unique_ptr<Tenure>> Tenure::start(const Rendezvous& handle_place,
 }
 
 Tenure::Tenure(std::shared_ptr<Rendezvous> place, std::shared_ptr<Holder> holder, bool yields,
-               rpc::DirectGate* gate)
+               DirectGate* gate)
     : yields_(yields), gate_(gate), place_(std::move(place)), holder_(std::move(holder)) {}
 
 // If the database itself is gone, the engine reports that.

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "connect/direct_gate.h"
 #include "connect/folder_watch.h"
 #include "connect/holder.h"
 
@@ -28,9 +29,9 @@ class Tenure {
   // Errors are those of Database::open(). `gate` is null if an earlier tenure still uses it.
   static Result<std::unique_ptr<Tenure>> start(const Rendezvous& handle_place,
                                                const Options& options, bool yields,
-                                               rpc::DirectGate* gate);
+                                               DirectGate* gate);
   Tenure(std::shared_ptr<Rendezvous> place, std::shared_ptr<Holder> holder, bool yields,
-         rpc::DirectGate* gate);
+         DirectGate* gate);
 
   // False if the folder cannot have a socket. The gate then stays open.
   bool is_serving() const { return watch_.has_value(); }
@@ -46,7 +47,7 @@ class Tenure {
   void release_folder();
 
   const bool yields_;
-  rpc::DirectGate* const gate_;  // null if the handle is its own guest from the start
+  DirectGate* const gate_;  // null if the handle is its own guest from the start
   Rendezvous::Mark server_mark_ = Rendezvous::Mark::kTakeover;
   // Both are null once the folder is released.
   std::shared_ptr<Rendezvous> place_;

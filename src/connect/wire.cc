@@ -1,5 +1,6 @@
 #include "connect/wire.h"
 
+#include <algorithm>
 #include <bit>
 #include <utility>
 
@@ -46,7 +47,7 @@ class Encoder {
     put(batch.size());
     batch.for_each_write([this](const Batch::Write& write) { put(write); });
   }
-  void put(const rpc::Answer& answer) {
+  void put(const Answer& answer) {
     put(answer.index());
     std::visit([this](const auto& value) { this->put(value); }, answer);
   }
@@ -60,9 +61,7 @@ class Decoder {
 
   void operator()(auto&... values) { (take(values), ...); }
   bool has_more() const { return in_.left() > 0; }
-  Status finish() const {
-    return is_sound() && in_.left() == 0 ? Status() : rpc::mismatched_call();
-  }
+  Status finish() const { return is_sound() && in_.left() == 0 ? Status() : mismatched_call(); }
   std::vector<std::shared_ptr<void>> release_pointees() { return std::move(pointees_); }
 
  private:
@@ -122,10 +121,10 @@ class Decoder {
     for (uint64_t left = in_.varint(); left > 0 && is_sound(); --left)
       add_to_batch(next<Batch::Write>(), &batch);
   }
-  void take(rpc::Answer& answer) { take_alternative<0>(in_.varint(), answer); }
+  void take(Answer& answer) { take_alternative<0>(in_.varint(), answer); }
   template <std::size_t Index>
-  void take_alternative(uint64_t wanted, rpc::Answer& answer) {
-    if constexpr (Index == std::variant_size_v<rpc::Answer>) {
+  void take_alternative(uint64_t wanted, Answer& answer) {
+    if constexpr (Index == std::variant_size_v<Answer>) {
       is_valid_ = false;
     } else {
       wanted == Index ? take(answer.emplace<Index>()) : take_alternative<Index + 1>(wanted, answer);
@@ -137,8 +136,7 @@ class Decoder {
   std::vector<std::shared_ptr<void>> pointees_;
 };
 
-bool has_arguments(const rpc::Call& call) {
-  using rpc::Method;
+bool has_arguments(const Call& call) {
   switch (call.method) {
     case Method::kGetMany:
       return call.keys != nullptr;
@@ -153,7 +151,7 @@ bool has_arguments(const rpc::Call& call) {
     case Method::kGroup:
       return call.query != nullptr && call.grouping != nullptr;
     default:
-      return call.query != nullptr || !properties_of(call.method).is_query;
+      return call.query != nullptr || !std::ranges::contains(kQueryMethods, call.method);
   }
 }
 
@@ -188,7 +186,7 @@ void encode(const Reply& reply, std::string* out) {
   wire::Encoder{out}(reply);
 }
 
-void encode(const rpc::Answer& answer, std::string* out) {
+void encode(const Answer& answer, std::string* out) {
   wire::Encoder{out}(answer);
 }
 
@@ -202,14 +200,14 @@ Status decode(std::string_view message, Request* request) {
   decoder(*request);
   if (decoder.has_more()) decoder(request->queued, request->scan);
   request->arguments = decoder.release_pointees();
-  return wire::has_arguments(request->call) ? decoder.finish() : rpc::mismatched_call();
+  return wire::has_arguments(request->call) ? decoder.finish() : mismatched_call();
 }
 
 Status decode(std::string_view message, Reply* reply) {
   return wire::decode_whole(message, reply);
 }
 
-Status decode(std::string_view message, rpc::Answer* answer) {
+Status decode(std::string_view message, Answer* answer) {
   return wire::decode_whole(message, answer);
 }
 

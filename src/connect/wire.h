@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "txn/delegate.h"
+#include "connect/call.h"
 
 namespace ashlar::sharing {
 
@@ -29,7 +29,7 @@ struct Request {
   uint64_t session = 0;  // the same on all connections of one guest
   uint64_t object = 0;   // a transaction, snapshot or cursor of that session; 0: the database
   bool wants_progress = false;
-  rpc::Call call{};  // without its snapshot and callbacks
+  Call call{};  // without its callbacks
   // These two are only sent if one is set. The first has requests to run before this one, each
   // after its length. If one fails, its transaction ends, and the reply is a refusal. A kBegin
   // there names its object itself.
@@ -48,7 +48,7 @@ struct Reply {
 
   Kind kind = Kind::kAnswer;
   Status status{};
-  rpc::Answer answer{};
+  Answer answer{};    // after a failure, its subject
   uint64_t done = 0;  // with kProgress; with kAnswer, 1 if Request::queued has run
   uint64_t total = 0;
 };
@@ -58,12 +58,12 @@ void add_to_batch(const Batch::Write& write, Batch* batch);
 // These append to *out.
 void encode(const Request& request, std::string* out);
 void encode(const Reply& reply, std::string* out);
-void encode(const rpc::Answer& answer, std::string* out);
+void encode(const Answer& answer, std::string* out);
 
 // kUnsupported for a malformed message, or one of another version. A decoded call has every
 // argument that its method needs.
 Status decode(std::string_view message, Request* request);
 Status decode(std::string_view message, Reply* reply);
-Status decode(std::string_view message, rpc::Answer* answer);
+Status decode(std::string_view message, Answer* answer);
 
 }  // namespace ashlar::sharing

@@ -12,8 +12,8 @@ template <typename Actual, typename Type>
 concept Is = std::same_as<std::remove_const_t<Actual>, Type>;
 
 // The greatest value of each enumeration.
-constexpr auto last(rpc::Method) {
-  return rpc::kCallTable.back().method;
+constexpr auto last(Method) {
+  return Method::kUsed;
 }
 constexpr auto last(Reply::Kind) {
   return Reply::Kind::kProgress;
@@ -54,7 +54,7 @@ void fields(auto& code, Is<Request> auto& of) {
 void fields(auto& code, Is<Reply> auto& of) {
   code(of.kind, of.status, of.answer, of.done, of.total);
 }
-void fields(auto& code, Is<rpc::Call> auto& of) {
+void fields(auto& code, Is<Call> auto& of) {
   code(of.method, of.key, of.value, of.operand, of.expected, of.desired, of.number, of.reverse,
        of.limit, of.keys, of.batch, of.update, of.grouping, of.query, of.index, of.transaction,
        of.write.durability, of.write.ttl, of.receipt.slot, of.receipt.number);
@@ -90,7 +90,7 @@ void fields(auto& code, Is<IndexOptions> auto& of) {
 void fields(auto& code, Is<TransactionOptions> auto& of) {
   code(of.isolation, of.read_only, of.durability, of.age_limit, of.owner, of.immediate_uniqueness);
 }
-void fields(auto& code, Is<rpc::Updated> auto& of) {
+void fields(auto& code, Is<Updated> auto& of) {
   code(of.documents, of.upserted_key);
 }
 void fields(auto& code, Is<CollectionValue::Element> auto& of) {
@@ -118,13 +118,13 @@ void fields(auto& code, Is<Change> auto& of) {
 void fields(auto& code, Is<ChangeSet> auto& of) {
   code(of.sequence, of.timestamp_us, of.token, of.changes, of.has_more);
 }
-void fields(auto& code, Is<rpc::Commits> auto& of) {
+void fields(auto& code, Is<Commits> auto& of) {
   code(of.commits, of.token);
 }
-void fields(auto& code, Is<rpc::Opened> auto& of) {
+void fields(auto& code, Is<Opened> auto& of) {
   code(of.object, of.sequence);
 }
-void fields(auto& code, Is<rpc::Page> auto& of) {
+void fields(auto& code, Is<Page> auto& of) {
   code(of.cursor, of.rows, of.end, of.end_token);
 }
 

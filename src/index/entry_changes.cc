@@ -29,10 +29,12 @@ std::string shortened(std::string_view text) {
 
 Status duplicate_error(const Index& index, std::string_view values, std::string_view owner,
                        std::string_view key) {
-  return Status::duplicate("unique index '" + index.name() + "': the values " +
-                           shortened(index.describe_values(values)) + " of key '" +
-                           shortened(user_key(key)) + "' are those of key '" +
-                           shortened(user_key(owner)) + "' already");
+  return Status(StatusCode::kDuplicate, {},
+                "unique index '" + index.name() + "': the values " +
+                    shortened(index.describe_values(values)) + " of key '" +
+                    shortened(user_key(key)) + "' are those of key '" + shortened(user_key(owner)) +
+                    "' already",
+                index.name());
 }
 
 void EntryChanges::sort() {

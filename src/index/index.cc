@@ -29,7 +29,7 @@ std::string index_label(const std::string& name) {
 }
 
 Status with_name(const std::string& name, const Status& status) {
-  return Status(status.code(), index_label(name) + ": " + std::string(status.message()));
+  return status.with_message(index_label(name) + ": " + std::string(status.message()));
 }
 
 // Bit of a trait's key in Index::stored_traits_.

@@ -286,7 +286,7 @@ Status IndexCatalogue::wait_until_ready(std::string_view name, IndexId id) {
     return Status::aborted("index '" + std::string(name) + "' was dropped while it was built");
   }
   if (listed->state == IndexState::kReady) return {};
-  return Status(listed->failure, listed->message);
+  return Status(listed->failure, {}, listed->message, std::string(name));
 }
 
 Result<uint64_t> IndexCatalogue::estimate_documents(std::string_view prefix) const {

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/engine_transaction.h"
 #include "ashlar/transaction.h"
 #include "base/key_prefix.h"
 #include "db/engine.h"
@@ -47,7 +48,8 @@ class IndexTest : public testing::Test {
   }
 
   Transaction begin(const TransactionOptions& options = {}) {
-    return Transaction(std::make_shared<TransactionState>(*engine_, options, catalogue_.get()));
+    return Transaction(std::make_shared<api::EngineTransaction>(
+        std::make_shared<TransactionState>(*engine_, options, catalogue_.get())));
   }
   Status transact(const std::function<Status(Transaction&)>& body) {
     Transaction tx = begin();

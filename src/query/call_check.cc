@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "base/status_subcode.h"
+#include "base/try.h"
 #include "document/json_text.h"
 #include "filter/filter.h"
 #include "filter/path_text.h"
@@ -14,8 +16,6 @@
 
 namespace ashlar {
 namespace {
-
-using rpc::Method;
 
 Status refuse(const std::string& message) {
   return Status::invalid_argument(message);
@@ -41,14 +41,13 @@ FilterNodePtr having_field(std::string_view name) {
 
 class Check {
  public:
-  Check(const rpc::Call& call, const MatchProbe& probe)
-      : call_(call),
-        prefix_(call.index != nullptr ? call.index->prefix : call.key),
-        probe_(probe) {}
+  // `index` is null for a query.
+  Check(const QueryCall& call, const IndexOptions* index, const MatchProbe& probe)
+      : call_(call), index_(index), prefix_(call.prefix), probe_(probe) {}
 
   Status of_index() const {
     ASHLAR_TRY(check_prefix());
-    const std::vector<IndexField>& fields = call_.index->fields;
+    const std::vector<IndexField>& fields = index_->fields;
     for (const IndexField& field : fields) {
       if (field.path == "-$key" ||
           (field.path == "$key" && (field.descending || &field != &fields.back())))
@@ -58,25 +57,22 @@ class Check {
   }
 
   Status of_query() const {
-    const QueryOptions& options = *call_.query;
+    const QueryOptions& options = *call_.options;
     ASHLAR_TRY(check_options(options));
     if (!options.after.empty()) return {};  // the first page has passed
     ASHLAR_TRY(check_prefix());
-    if (!has_groups()) ASHLAR_TRY(check_order(options.sort));  // theirs names their members
+    if (!call_.has_groups()) ASHLAR_TRY(check_order(options.sort));  // theirs names their members
     for (const std::string& name : options.fields) ASHLAR_TRY(check_name(name));
     for (const std::string& name : options.without) ASHLAR_TRY(check_name(name));
-    if (call_.method == Method::kDistinct) ASHLAR_TRY(check_name(call_.operand));
+    if (call_.kind == QueryCall::Kind::kDistinct) ASHLAR_TRY(check_name(call_.operand));
     if (const Grouping* const grouping = call_.grouping) {
       for (const std::string& name : grouping->by) ASHLAR_TRY(check_name(without_each(name)));
       for (const Aggregate& value : grouping->values) ASHLAR_TRY(check_name(value.field));
     }
-    return rpc::is_write(call_.method) ? check_negations() : Status();
+    return call_.writes() ? check_negations() : Status();
   }
 
  private:
-  bool has_groups() const {
-    return call_.method == Method::kGroup || call_.method == Method::kDistinct;
-  }
   Result<bool> finds(std::string_view prefix, std::string_view filter) const {
     ASHLAR_TRY_ASSIGN(const uint64_t found, probe_(prefix, filter, 1));
     return found > 0;
@@ -86,19 +82,19 @@ class Check {
   }
 
   Status check_options(const QueryOptions& options) const {
-    const bool writes = rpc::is_write(call_.method);
-    if (writes && call_.value.find_first_not_of(" \t\r\n") == std::string_view::npos)
+    const bool writes = call_.writes();
+    if (writes && call_.filter.find_first_not_of(" \t\r\n") == std::string_view::npos)
       return refuse(
           "the filter of an update or deletion is missing; to match all documents, give \"{}\"");
     if (options.sort.empty() && !options.collation.empty())
       return refuse("a collation applies only to a sort; to ignore case in a filter, use $ieq");
-    if (options.upsert && (!writes || call_.method == Method::kDeleteWhere))
+    if (options.upsert && (!writes || call_.kind == QueryCall::Kind::kDelete))
       return refuse("only an update takes upsert");
     if (!options.upsert && !options.upsert_key.empty())
       return refuse("the key of an upsert needs upsert to be switched on");
-    if ((writes || has_groups()) && (!options.fields.is_all() || !options.without.empty()))
+    if ((writes || call_.has_groups()) && (!options.fields.is_all() || !options.without.empty()))
       return refuse("an update, deletion or grouping takes neither 'fields' nor 'without'");
-    if (has_groups() && !options.after.empty())
+    if (call_.has_groups() && !options.after.empty())
       return refuse("a grouping takes no resume token; use skip and limit");
     return {};
   }
@@ -111,21 +107,22 @@ class Check {
     if (const std::optional<std::string_view> stem = stem_of_pattern(prefix_)) {
       refusal = refuse_pattern(*stem);
       meant = *stem;
-    } else if (call_.index == nullptr && call_.value.empty() && looks_like_filter(prefix_)) {
+    } else if (index_ == nullptr && call_.filter.empty() && looks_like_filter(prefix_)) {
       // Keys such as tenant=7 have such prefixes, also for a tenant without documents.
       if (const std::size_t sign = prefix_.find('='); sign != std::string_view::npos) {
         ASHLAR_TRY_ASSIGN(const bool is_usual, finds(prefix_.substr(0, sign + 1), "{}"));
         if (is_usual) return {};
       }
-      refusal = refuse("'" + shown_text(prefix_) +
-                       "' is taken as a key prefix; a filter follows the prefix (in Python as "
-                       "where=...). If it is a prefix, pass {} as the filter");
+      refusal = Status(StatusCode::kInvalidArgument, StatusSubcode::kMisreadPrefix,
+                       "'" + shown_text(prefix_) +
+                           "' is taken as a key prefix; a filter follows the prefix (in Python as "
+                           "where=...). If it is a prefix, pass {} as the filter");
     } else {
       return {};
     }
     ASHLAR_TRY_ASSIGN(const bool is_literal, finds(prefix_, "{}"));
     if (is_literal) return {};
-    ASHLAR_TRY_ASSIGN(const bool differs, call_.index != nullptr ? true : finds(meant, "{}"));
+    ASHLAR_TRY_ASSIGN(const bool differs, index_ != nullptr ? true : finds(meant, "{}"));
     return differs ? refusal : Status();
   }
 
@@ -152,7 +149,7 @@ class Check {
     if (std::ranges::contains(parts, nullptr)) return {};
     ASHLAR_TRY_ASSIGN(const bool is_literal, finds(literal));
     if (is_literal) return {};
-    const bool is_certain = call_.index != nullptr && parts.empty();
+    const bool is_certain = index_ != nullptr && parts.empty();
     ASHLAR_TRY_ASSIGN(const bool is_mistake, is_certain ? true : finds(make_and(std::move(parts))));
     if (!is_mistake) return {};
     const std::string shown = shown_text(misreading->name);
@@ -161,7 +158,7 @@ class Check {
   }
 
   Status check_negations() const {
-    ASHLAR_TRY_ASSIGN(const Negations negations, negations_of(prefix_, call_.value));
+    ASHLAR_TRY_ASSIGN(const Negations negations, negations_of(prefix_, call_.filter));
     for (const Negation& each : negations.fields)
       ASHLAR_TRY(check_negation(negations.filter, each));
     return {};
@@ -170,8 +167,8 @@ class Check {
   // Only a mistake makes the probes read much more than the write would. So a write with a limit
   // passes as soon as it has that many sound matches.
   Status check_negation(const FilterNodePtr& filter, const Negation& negation) const {
-    const bool has_limit = call_.query->limit != UINT64_MAX;
-    const uint64_t enough = has_limit ? call_.query->limit : 1;
+    const bool has_limit = call_.options->limit != UINT64_MAX;
+    const uint64_t enough = has_limit ? call_.options->limit : 1;
     const std::string name = to_dotted_path(negation.path);
     const bool may_mean_key = negation.is_key_name &&
                               !changes_field(parse_json(call_.operand).value_or(JsonValue()), name);
@@ -197,16 +194,20 @@ class Check {
                   "', so that condition would spare none; to test the key, write $key");
   }
 
-  const rpc::Call& call_;
+  const QueryCall& call_;
+  const IndexOptions* const index_;
   const std::string_view prefix_;
   const MatchProbe& probe_;
 };
 
 }  // namespace
 
-Status check_call(const rpc::Call& call, const MatchProbe& probe) {
-  const Check check(call, probe);
-  return call.index != nullptr ? check.of_index() : check.of_query();
+Status check_call(const QueryCall& call, const MatchProbe& probe) {
+  return Check(call, nullptr, probe).of_query();
+}
+
+Status check_index_call(const IndexOptions& index, const MatchProbe& probe) {
+  return Check({.prefix = index.prefix}, &index, probe).of_index();
 }
 
 }  // namespace ashlar

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "ashlar/result.h"
-#include "txn/delegate.h"
+#include "query/query_call.h"
 
 namespace ashlar {
 
@@ -17,6 +17,7 @@ using MatchProbe = std::function<Result<uint64_t>(std::string_view prefix, std::
 // It judges by the spelling, and probes only for an odd name or prefix, or a write's negation.
 // Arguments that the call itself refuses are left to it.
 //   kInvalidArgument  with the cause and the right spelling.
-Status check_call(const rpc::Call& call, const MatchProbe& probe);
+Status check_call(const QueryCall& call, const MatchProbe& probe);
+Status check_index_call(const IndexOptions& index, const MatchProbe& probe);
 
 }  // namespace ashlar

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::size_t kUsualEntryKeyBytes = 100;
 
-class IndexLookup final : public DocumentCursor, public Recycled<IndexLookup> {
+class IndexLookup final : public Cursor, public Recycled<IndexLookup> {
  public:
   IndexLookup(const QuerySpec& spec, std::shared_ptr<const Index> index, std::string entry_key,
               ReadMoment& moment)
@@ -77,7 +77,7 @@ class IndexLookup final : public DocumentCursor, public Recycled<IndexLookup> {
 
 }  // namespace
 
-std::unique_ptr<DocumentCursor> try_index_lookup(const QuerySpec& spec, const QueryMoment& moment) {
+std::unique_ptr<Cursor> try_index_lookup(const QuerySpec& spec, const QueryMoment& moment) {
   ReadMoment& reads = *moment.reads;
   if (!spec.sort.empty() || spec.limit == 0 || spec.skip != 0 || spec.after ||
       !spec.forced_plan.empty() || spec.collation != nullptr ||

@@ -10,6 +10,6 @@ namespace ashlar {
 
 // Has the row, error and resume token of a QueryCursor, without a plan. Null, and nothing was read,
 // unless the query can have only one row, a whole document, and is not part of a transaction.
-std::unique_ptr<DocumentCursor> try_index_lookup(const QuerySpec& spec, const QueryMoment& moment);
+std::unique_ptr<Cursor> try_index_lookup(const QuerySpec& spec, const QueryMoment& moment);
 
 }  // namespace ashlar

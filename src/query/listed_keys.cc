@@ -32,7 +32,7 @@ Status advise_batches(std::string_view filter, const Status& status) {
       "; in_batches (CLI: --in-batches) spreads a change over several commits";
   // With a subcode, the message may be a server's finished reply.
   if (!status.is(StatusCode::kTooLarge) || status.subcode() != StatusSubcode{} ||
-      status.message().ends_with(kBatchAdvice) || !parse_limited_filter(filter).ok())
+      !parse_limited_filter(filter).ok())
     return status;
   return Status::too_large(std::string(status.message()).append(kBatchAdvice));
 }

@@ -103,7 +103,7 @@ Status update_key(TransactionState& transaction, const std::string& key, const J
   ASHLAR_TRY(immediate::check_parse(text->size()));
   Result<JsonValue> document = update.routes().parse(*text);
   const Status status = document.ok() ? update.apply(&*document) : document.status();
-  if (!status.ok()) return Status(status.code(), key + ": " + std::string(status.message()));
+  if (!status.ok()) return status.with_message(key + ": " + std::string(status.message()));
   *text = to_json(*document, KeptSpelling::kAll);
   return transaction.set_until(stored, *text, expires_at_ms);
 }

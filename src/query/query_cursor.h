@@ -11,7 +11,7 @@
 namespace ashlar {
 
 // Threads: one at a time.
-class QueryCursor final : public DocumentCursor, public Recycled<QueryCursor> {
+class QueryCursor final : public Cursor, public Recycled<QueryCursor> {
  public:
   explicit QueryCursor(std::unique_ptr<QueryRun> run);
 

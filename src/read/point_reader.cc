@@ -85,8 +85,10 @@ Result<bool> get_from_memtables_or_tables(const ReadView& view, std::string_view
 
 Status refuse_head(std::string_view key) {
   return {StatusCode::kWrongType,
+          {},
           "key '" + printable(user_key(key)) +
-              "' holds a hash, list, set, sorted set or stream; read it through ashlar-server"};
+              "' holds a hash, list, set, sorted set or stream; read it through ashlar-server",
+          std::string(user_key(key))};
 }
 
 Status PointReader::find_in(const ReadView& view, std::string_view key, SequenceNumber visible,

@@ -4,7 +4,7 @@
 
 #include "base/ttl.h"
 #include "db/write/commit.h"
-#include "remote/calls.h"
+#include "remote/link_backend.h"
 
 namespace ashlar::remote {
 namespace {
@@ -47,7 +47,7 @@ Status add_command(const Batch::Write& write, std::vector<Words>* commands) {
 
 Status check_ttl(std::chrono::milliseconds ttl) {
   return ashlar::check_ttl(
-      ttl, static_cast<uint64_t>(rpc::milliseconds_of(std::chrono::system_clock::now())));
+      ttl, static_cast<uint64_t>(milliseconds_of(std::chrono::system_clock::now())));
 }
 
 Words set_command(const Batch::Write& write) {
@@ -75,8 +75,9 @@ Result<std::vector<Words>> batch_commands(const Batch& batch,
 }
 
 // MULTI would keep the other commands if one failed, so several commands need a transaction.
-Status write_batch(Link& link, const Call& call) {
-  ASHLAR_TRY_ASSIGN(std::vector<Words> commands, batch_commands(*call.batch, call.write.ttl));
+Status LinkBackend::write(const Batch& batch, const WriteOptions& options) {
+  Link& link = *link_;
+  ASHLAR_TRY_ASSIGN(std::vector<Words> commands, batch_commands(batch, options.ttl));
   std::vector<Request> requests;
   requests.reserve(commands.size());
   for (Words& words : commands) {

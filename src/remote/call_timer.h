@@ -26,7 +26,7 @@ class CallTimer {
     ASHLAR_TRY_ASSIGN(const CallScope::Time since, start());
     const WaitLimit limit(timeout_, since);
     auto outcome = call(since);
-    finish(outcome.status(), since);
+    finish(status_of(outcome), since);
     return outcome;
   }
 

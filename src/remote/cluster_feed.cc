@@ -3,8 +3,8 @@
 #include <thread>
 #include <utility>
 
-#include "remote/calls.h"
 #include "remote/cluster_token.h"
+#include "remote/link_backend.h"
 #include "remote/server_errors.h"
 
 namespace ashlar::remote {
@@ -19,7 +19,7 @@ struct ShardFeed {
   int64_t shard = 0;
   int first_slot = 0;
   int last_slot = 0;
-  rpc::Commits page{};
+  Commits page{};
   std::size_t taken = 0;
 };
 
@@ -45,12 +45,13 @@ bool cover_all_slots(const std::vector<ShardFeed>& feeds) {
   return slots == redis::kHashSlots;
 }
 
-Request request_for(const ShardFeed& feed, const Call& call) {
-  Request request = changes_request(call);
+Request request_for(const ShardFeed& feed, Bytes prefix, Bytes token,
+                    std::chrono::milliseconds wait) {
+  Request request = changes_request(prefix, token, wait);
   request.slot = feed.first_slot;
   Words& choice = request.shard_choice = {"ASH.SHARD", std::to_string(feed.shard)};
   // A first token must cover these slots. Later ones keep the place of slots that a split takes.
-  if (call.value.empty())
+  if (token.empty())
     choice.insert(choice.end(), {std::to_string(feed.first_slot), std::to_string(feed.last_slot)});
   return request;
 }
@@ -61,9 +62,8 @@ bool deletes_range(const ChangeSet& commit) {
 
 // A shard's range deletion concerns only its slots, which a Change cannot express. A consumer that
 // applied it would also delete newer keys of other shards.
-Result<rpc::Commits> merge_by_time(std::vector<ShardFeed> feeds, ClusterToken token,
-                                   bool is_one_shard) {
-  rpc::Commits merged;
+Result<Commits> merge_by_time(std::vector<ShardFeed> feeds, ClusterToken token, bool is_one_shard) {
+  Commits merged;
   while (std::ranges::any_of(feeds, &ShardFeed::has_commit)) {
     ShardFeed& feed = *std::ranges::min_element(feeds, {}, &ShardFeed::next_time_us);
     ChangeSet& commit = feed.page.commits[feed.taken];
@@ -88,11 +88,12 @@ Result<rpc::Commits> merge_by_time(std::vector<ShardFeed> feeds, ClusterToken to
 
 }  // namespace
 
-Result<rpc::Commits> read_cluster_changes(Link& link, const Call& call) {
-  ASHLAR_TRY_ASSIGN(ClusterToken token, ClusterToken::parse(call.value));
+Result<Commits> read_cluster_changes(Link& link, Bytes prefix, Bytes after,
+                                     std::chrono::milliseconds wait) {
+  ASHLAR_TRY_ASSIGN(ClusterToken token, ClusterToken::parse(after));
   ASHLAR_TRY_ASSIGN(std::vector<ShardFeed> feeds, list_shards(link));
   const bool is_complete = cover_all_slots(feeds);
-  if (call.value.empty() && !is_complete)
+  if (after.empty() && !is_complete)
     return Status::busy("the cluster's shards are changing; try again");
   const bool is_one_shard = is_complete && feeds.size() == 1;
   for (const ShardFeed& feed : feeds) token.set(feed.first_slot, token.of_shard(feed.first_slot));
@@ -103,9 +104,8 @@ Result<rpc::Commits> read_cluster_changes(Link& link, const Call& call) {
   std::vector<Request> requests;
   requests.reserve(feeds.size());
   for (const ShardFeed& feed : feeds) {
-    requests.push_back(request_for(feed, {.key = call.key,
-                                          .value = token.of_shard(feed.first_slot),
-                                          .number = is_one_shard ? call.number : 0}));
+    requests.push_back(request_for(feed, prefix, token.of_shard(feed.first_slot),
+                                   is_one_shard ? wait : std::chrono::milliseconds(0)));
   }
   ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, link.pipeline(std::move(requests)));
   for (std::size_t i = 0; i < feeds.size(); ++i) {
@@ -113,7 +113,7 @@ Result<rpc::Commits> read_cluster_changes(Link& link, const Call& call) {
   }
   // Blocking on one shard would hold back the commits of the others.
   if (!is_one_shard && std::ranges::none_of(feeds, &ShardFeed::has_commit))
-    std::this_thread::sleep_for(std::chrono::milliseconds(call.number));
+    std::this_thread::sleep_for(wait);
   return merge_by_time(std::move(feeds), std::move(token), is_one_shard);
 }
 

@@ -1,16 +1,12 @@
-// A place where a database's calls run: an engine, a folder's holder, or a server.
+// What the backends for other processes have in common.
 #pragma once
 
-#include "api/direct_gate.h"
+#include "api/backend.h"
 #include "base/status_subcode.h"
-#include "txn/delegate.h"
 
 namespace ashlar::remote {
 
-using rpc::Answer;
-using rpc::answer_of;
-using rpc::Call;
-using rpc::Method;
+using namespace api;  // NOLINT(google-build-using-namespace): this layer implements that one
 
 // Whether the other side is gone and the call had no effect, so that it may run elsewhere.
 inline bool is_unreachable(const Status& status) {
@@ -24,17 +20,8 @@ inline Status uncertain(std::string_view cause) {
           "the write may or may not have taken effect: " + std::string(cause)};
 }
 
-// Threads: any.
-class Endpoint : public rpc::Delegate {
- public:
-  virtual Result<Transaction> begin(const TransactionOptions& options,
-                                    const rpc::Attempt& attempt) = 0;
-  virtual Result<Snapshot> snapshot() = 0;
-  // Establishes the first connection. Without this call, the first use does so.
-  virtual Status reach() { return {}; }
-  virtual Status close() { return {}; }
-  // The database, if its engine runs in this process.
-  virtual rpc::DirectGate::Use local() { return {}; }
-};
+// The options in a form that a holder or server of release 0.6.0 takes rightly or refuses. Neither
+// protocol has an empty list of fields.
+Result<QueryOptions> portable_options(const QueryCall& call);
 
 }  // namespace ashlar::remote

@@ -2,8 +2,8 @@
 #include <utility>
 
 #include "base/try.h"
-#include "remote/calls.h"
 #include "remote/cluster_token.h"
+#include "remote/link_backend.h"
 #include "remote/server_errors.h"
 
 namespace ashlar::remote {
@@ -42,42 +42,43 @@ Result<ChangeSet> commit_of(const std::vector<Reply>& parts) {
   return commit;
 }
 
-Result<rpc::Commits> read_page(Link& link, const Call& call) {
-  if (link.merges_feeds()) return read_cluster_changes(link, call);
-  ASHLAR_TRY_ASSIGN(const Reply reply, link.call(changes_request(call)));
+Result<Commits> read_page(Link& link, Bytes prefix, Bytes token, std::chrono::milliseconds wait) {
+  if (link.merges_feeds()) return read_cluster_changes(link, prefix, token, wait);
+  ASHLAR_TRY_ASSIGN(const Reply reply, link.call(changes_request(prefix, token, wait)));
   return commits_in(reply);
 }
 
 }  // namespace
 
-Request changes_request(const Call& call) {
-  Words words = {"ASH.CHANGES", "PREFIX", std::string(call.key)};
-  if (!call.value.empty()) words.insert(words.end(), {"AFTER", std::string(call.value)});
-  if (call.number > 0) words.insert(words.end(), {"BLOCK", std::to_string(call.number)});
+Request changes_request(Bytes prefix, Bytes token, std::chrono::milliseconds wait) {
+  Words words = {"ASH.CHANGES", "PREFIX", std::string(prefix)};
+  if (!token.empty()) words.insert(words.end(), {"AFTER", std::string(token)});
+  if (wait.count() > 0) words.insert(words.end(), {"BLOCK", std::to_string(wait.count())});
   return {.words = std::move(words), .is_repeatable = true};
 }
 
-Result<rpc::Commits> commits_in(const Reply& reply) {
+Result<Commits> commits_in(const Reply& reply) {
   if (reply.items.size() != 2) return unexpected_reply();
-  rpc::Commits page{.token = reply.items[0].text};
+  Commits page{.token = reply.items[0].text};
   for (const Reply& commit : reply.items[1].items) {
     ASHLAR_TRY_ASSIGN(page.commits.emplace_back(), commit_of(commit.items));
   }
   return page;
 }
 
-Result<std::string> feed_token(Link& link, const Call& call) {
-  ASHLAR_TRY_ASSIGN(rpc::Commits none, read_page(link, call));
+Result<std::string> LinkBackend::feed_token(Bytes prefix) {
+  ASHLAR_TRY_ASSIGN(Commits none, read_page(*link_, prefix, {}, {}));
   return std::move(none.token);
 }
 
-Result<rpc::Commits> read_changes(Link& link, const Call& call) {
-  ASHLAR_TRY_ASSIGN(rpc::Commits page, read_page(link, call));
+Result<Commits> LinkBackend::commits_after(Bytes prefix, Bytes token,
+                                           std::chrono::milliseconds wait) {
+  ASHLAR_TRY_ASSIGN(Commits page, read_page(*link_, prefix, token, wait));
   // The server passes over a limited number of commits in one call.
-  for (std::string after(call.value);
+  for (std::string after(token);
        page.commits.empty() && sequence_in(page.token) >= sequence_in(after) + kManyCommits;) {
     after = page.token;
-    ASHLAR_TRY_ASSIGN(page, read_page(link, {.key = call.key, .value = after}));
+    ASHLAR_TRY_ASSIGN(page, read_page(*link_, prefix, after, {}));
   }
   return page;
 }

@@ -8,7 +8,7 @@
 #include "base/try.h"
 #include "base/wait_limit.h"
 #include "client/address_book.h"
-#include "remote/handles.h"
+#include "remote/remote_transaction.h"
 #include "remote/server_errors.h"
 
 namespace ashlar::remote {

@@ -10,10 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "ashlar/transaction.h"
+#include "api/backend.h"
 #include "client/router.h"
 #include "remote/settings.h"
-#include "txn/delegate.h"
 
 namespace ashlar::remote {
 
@@ -96,7 +95,7 @@ class Link {
   // *sequence gets that of its snapshot.
   Status begin(const TransactionOptions& options, Reads reads, uint64_t* sequence = nullptr);
   // If the attempt may queue, ASH.BEGIN can wait for the first request too.
-  Status begin_attempt(const rpc::Attempt& attempt, const TransactionOptions& options);
+  Status begin_attempt(const api::Attempt& attempt, const TransactionOptions& options);
   bool rebases() const { return transaction_ && transaction_->rebases; }
   // Ok if nothing was queued.
   Status send_queue();

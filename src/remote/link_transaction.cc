@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/back_off.h"
+#include "api/retry_policy.h"
 #include "base/mutants.h"
 #include "base/try.h"
 #include "base/wait_limit.h"
@@ -248,7 +249,7 @@ void Link::end_turn() {
   turn_id_.clear();
 }
 
-Status Link::begin_attempt(const rpc::Attempt& attempt, const TransactionOptions& options) {
+Status Link::begin_attempt(const api::Attempt& attempt, const TransactionOptions& options) {
   const std::chrono::milliseconds turn = turn_after(attempt.conflicts);
   if (turn.count() > 0) {
     turn_id_ = std::to_string(1 + real_env()->random() % INT64_MAX);
@@ -349,16 +350,17 @@ Status Link::rollback_to(std::string_view name) {
 
 Status Link::transact(const std::function<Status()>& body) {
   if (transaction_) return body();
-  for (int conflicts = 0;; ++conflicts) {
-    ASHLAR_TRY(begin_attempt({conflicts}, {}));
+  for (RetryPolicy policy(*real_env(), kMostConflicts, true, nullptr);;) {
+    ASHLAR_TRY(begin_attempt({policy.begin().conflicts}, {}));
     Status status = body();
     if (status.ok()) {
       status = commit();
     } else {
       (void)rollback();
     }
-    if (!status.is(StatusCode::kConflict) || conflicts == kMostConflicts) return status;
-    std::this_thread::sleep_for(Database::pause_after(conflicts + 1));
+    const auto pause = status.is(StatusCode::kConflict) ? policy.after_conflict() : std::nullopt;
+    if (!pause) return status;
+    std::this_thread::sleep_for(*pause);
   }
 }
 

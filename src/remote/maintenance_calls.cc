@@ -3,7 +3,8 @@
 #include <utility>
 
 #include "base/try.h"
-#include "remote/calls.h"
+#include "base/wait_limit.h"
+#include "remote/link_backend.h"
 #include "remote/statistics_json.h"
 
 namespace ashlar::remote {
@@ -48,28 +49,43 @@ void note_if_one_node(const Link& link) {
     link.note("note: this covers only the replicas on one node of the cluster");
 }
 
+Status needs_folder(const std::string& call, const std::string& advice = {}) {
+  return Status::unsupported(call + " needs the database's folder, not a server" + advice);
+}
+
+Status change_index(Link& link, Words words) {
+  Status changed = link.call(long_write(std::move(words))).status();
+  // With time left the server has not fallen silent, so another attempt may get an answer.
+  const bool is_lost = changed.is(StatusCode::kUncertain) && WaitLimit::left().count() > 0 &&
+                       !CallScope::is_interrupted();
+  return is_lost ? Status(changed.code(), StatusSubcode::kReplyLost, std::string(changed.message()))
+                 : changed;
+}
+
 }  // namespace
 
-Status create_index(Link& link, const Call& call) {
-  const IndexOptions& options = *call.index;
-  Words words = {"ASH.INDEX",   "CREATE",       std::string(call.key),
-                 "PREFIX",      options.prefix, "WHERE",
-                 options.where, "COLLATION",    options.collation};
+Status LinkBackend::create_index(Bytes name, const IndexOptions& options) {
+  Words words = {"ASH.INDEX", "CREATE",      std::string(name), "PREFIX",         options.prefix,
+                 "WHERE",     options.where, "COLLATION",       options.collation};
   for (const IndexField& field : options.fields) {
     words.insert(words.end(), {"FIELD", field.path, field.descending ? "DESC" : "ASC"});
   }
   if (options.unique) words.emplace_back("UNIQUE");
   if (options.sparse) words.emplace_back("SPARSE");
   if (!options.wait) words.emplace_back("NOWAIT");
-  return link.call(long_write(std::move(words))).status();
+  return change_index(*link_, std::move(words));
 }
 
-Status drop_index(Link& link, const Call& call) {
-  return link.call(long_write({"ASH.INDEX", "DROP", std::string(call.key)})).status();
+Status LinkBackend::drop_index(Bytes name) {
+  return change_index(*link_, {"ASH.INDEX", "DROP", std::string(name)});
 }
 
-Result<std::vector<IndexInfo>> list_indexes(Link& link) {
-  ASHLAR_TRY_ASSIGN(const Reply reply, link.call(long_read({"ASH.INDEX", "LIST"})));
+Status LinkBackend::rebuild_index(Bytes name) {
+  return change_index(*link_, {"ASH.INDEX", "REBUILD", std::string(name)});
+}
+
+Result<std::vector<IndexInfo>> LinkBackend::indexes() {
+  ASHLAR_TRY_ASSIGN(const Reply reply, link_->call(long_read({"ASH.INDEX", "LIST"})));
   return indexes_in(reply);
 }
 
@@ -79,40 +95,53 @@ std::vector<IndexInfo> indexes_in(const Reply& reply) {
   return all;
 }
 
-Result<Statistics> read_statistics(Link& link) {
-  ASHLAR_TRY_ASSIGN(const Reply reply, link.call({.words = {"ASH.STATS"}, .is_repeatable = true}));
+Result<Statistics> LinkBackend::statistics() {
+  ASHLAR_TRY_ASSIGN(const Reply reply,
+                    link_->call({.words = {"ASH.STATS"}, .is_repeatable = true}));
   Statistics sum;
   for (const Reply& engine : reply.items) ASHLAR_TRY(add_statistics_json(engine.text, &sum));
-  note_if_one_node(link);
+  note_if_one_node(*link_);
   return sum;
 }
 
-Result<uint64_t> size_of_range(Link& link, const Call& call) {
-  Words words = {"ASH.SIZE", std::string(call.key), std::string(call.value)};
-  ASHLAR_TRY_ASSIGN(const Reply reply, link.call(long_read(std::move(words))));
+Result<uint64_t> LinkBackend::approximate_size(Bytes from, Bytes to) {
+  Words words = {"ASH.SIZE", std::string(from), std::string(to)};
+  ASHLAR_TRY_ASSIGN(const Reply reply, link_->call(long_read(std::move(words))));
   return static_cast<uint64_t>(reply.number);
 }
 
-Result<VerifyReport> verify(Link& link) {
-  ASHLAR_TRY_ASSIGN(const Reply reply, link.call(long_read({"ASH.VERIFY"})));
+Result<VerifyReport> LinkBackend::verify(const Progress& /*progress*/) {
+  ASHLAR_TRY_ASSIGN(const Reply reply, link_->call(long_read({"ASH.VERIFY"})));
   VerifyReport report{
       count_in(reply, "files"), count_in(reply, "bytes"), count_in(reply, "entries"), {}};
   for (const Reply& problem : member_of(reply, "problems").items)
     report.problems.push_back(problem.text);
-  note_if_one_node(link);
+  note_if_one_node(*link_);
   return report;
 }
 
-Status compact(Link& link) {
-  ASHLAR_TRY(link.check_writable());
-  ASHLAR_TRY(link.call(long_read({"ASH.COMPACT"})).status());  // it is safe to repeat
-  note_if_one_node(link);
+Status LinkBackend::compact() {
+  ASHLAR_TRY(link_->check_writable());
+  ASHLAR_TRY(link_->call(long_read({"ASH.COMPACT"})).status());  // it is safe to repeat
+  note_if_one_node(*link_);
   return {};
 }
 
-Status sync_log(Link& link) {
-  if (link.is_cluster()) return {};  // a quorum has synced each acknowledged write
-  return link.call(long_read({"WAITAOF", "1", "0", "0"})).status();
+Status LinkBackend::sync() {
+  if (link_->is_cluster()) return {};  // a quorum has synced each acknowledged write
+  return link_->call(long_read({"WAITAOF", "1", "0", "0"})).status();
+}
+
+Status LinkBackend::wait_for_background() {
+  return needs_folder("wait_for_background");
+}
+
+Status LinkBackend::checkpoint(Bytes /*destination*/) {
+  return needs_folder("checkpoint", "; the server's BGSAVE makes a backup");
+}
+
+Result<BackupInfo> LinkBackend::backup(Bytes /*folder*/) {
+  return needs_folder("backup", "; the server's BGSAVE makes one");
 }
 
 }  // namespace ashlar::remote

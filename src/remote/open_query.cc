@@ -12,14 +12,14 @@ constexpr std::size_t kRowsOfUnknownOrder = 1000;
 
 }  // namespace
 
-OpenQuery::OpenQuery(std::unique_ptr<DocumentCursor> rows, const Call& call, Fetch fetch)
+OpenQuery::OpenQuery(std::unique_ptr<Cursor> rows, const QueryCall& call, Fetch fetch)
     : rows_(std::move(rows)),
       fetch_(std::move(fetch)),
-      prefix_(call.key),
-      filter_(call.value),
-      options_(*call.query),
-      rows_left_(call.method == Method::kFind ? options_.limit : UINT64_MAX) {
-  if (call.method != Method::kFind) order_ = Order::kFixed;
+      prefix_(call.prefix),
+      filter_(call.filter),
+      options_(*call.options),
+      rows_left_(call.has_groups() ? UINT64_MAX : options_.limit) {
+  if (call.has_groups()) order_ = Order::kFixed;
   if (rows_->valid()) show(rows_->entry());
 }
 
@@ -37,7 +37,7 @@ void OpenQuery::learn_order() {
   if (order_ != Order::kByIndex) shown_.clear();
 }
 
-void OpenQuery::before_write(const Call& write) {
+void OpenQuery::before_write(std::string_view key, bool is_prefix) {
   if (!valid_ || rows_left_ == 0) return;
   if (!std::exchange(has_seen_write_, true)) {
     learn_order();
@@ -45,28 +45,18 @@ void OpenQuery::before_write(const Call& write) {
       can_resume_ = !pages->secure_rest();
   }
   if (order_ == Order::kFixed) return;
-  if (write.query != nullptr || write.method == Method::kRollbackTo) {
-    has_unknown_writes_ = has_unknown_writes_ || write.query == nullptr ||
-                          write.key.starts_with(prefix_) || prefix_.starts_with(write.key);
-  } else if (write.batch == nullptr) {
-    note_written(write.key);
-  } else {
-    write.batch->for_each_write([this](const Batch::Write& each) {
-      if (each.operation == Batch::Operation::kDeleteRange) has_unknown_writes_ = true;
-      note_written(each.key);
-    });
+  if (is_prefix) {
+    has_unknown_writes_ =
+        has_unknown_writes_ || key.starts_with(prefix_) || prefix_.starts_with(key);
+    return;
   }
-}
-
-void OpenQuery::note_written(std::string_view key) {
   const bool is_ahead =
       order_ == Order::kByKey ? key > position_.key : !shown_.contains(std::string(key));
   if (is_ahead && key.starts_with(prefix_)) written_.emplace(key);
 }
 
-rpc::Scan OpenQuery::find(std::string_view prefix, const QueryOptions& options) const {
-  return fetch_(
-      {.method = Method::kFind, .key = prefix, .value = filter_, .number = 1, .query = &options});
+Scan OpenQuery::find(std::string_view prefix, const QueryOptions& options) const {
+  return fetch_({.prefix = prefix, .filter = filter_, .options = &options, .first_rows = 1});
 }
 
 // Rows that were left out do not count towards the limit, so the query may have to go on.

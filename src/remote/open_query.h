@@ -19,16 +19,17 @@ namespace ashlar::remote {
 //   that was written meanwhile is therefore read again.
 //
 // Threads: one at a time, together with its transaction.
-class OpenQuery final : public DocumentCursor {
+class OpenQuery final : public Cursor {
  public:
   // Runs a query in the transaction.
-  using Fetch = std::function<rpc::Scan(const Call& call)>;
+  using Fetch = std::function<Scan(const QueryCall& call)>;
 
   // `rows` is the result of `call`.
-  OpenQuery(std::unique_ptr<DocumentCursor> rows, const Call& call, Fetch fetch);
+  OpenQuery(std::unique_ptr<Cursor> rows, const QueryCall& call, Fetch fetch);
 
-  // Keeps the current entry valid, since the write's arguments may refer to it.
-  void before_write(const Call& write);
+  // For a write to that key, or to unknown keys with that prefix. Keeps the current entry valid,
+  // since the write's arguments may refer to it.
+  void before_write(std::string_view key, bool is_prefix);
 
   void next() override;
   const Status& status() const override { return failure_.ok() ? rows_->status() : failure_; }
@@ -38,15 +39,14 @@ class OpenQuery final : public DocumentCursor {
   enum class Order : unsigned char { kUnknown, kFixed, kByKey, kByIndex };
 
   void learn_order();
-  void note_written(std::string_view key);
-  rpc::Scan find(std::string_view prefix, const QueryOptions& options) const;
+  Scan find(std::string_view prefix, const QueryOptions& options) const;
   Status pass_row();
   Status reopen_after_writes();
   Status advance();
   Status read_again(const std::string& key);
   void show(const Entry& entry);
 
-  std::unique_ptr<DocumentCursor> rows_;
+  std::unique_ptr<Cursor> rows_;
   const Fetch fetch_;
   const std::string prefix_;
   const std::string filter_;
@@ -61,7 +61,7 @@ class OpenQuery final : public DocumentCursor {
   std::unordered_set<std::string> shown_;  // keys, while they may come again
   std::set<std::string> written_;          // keys that have not been reached
   bool has_unknown_writes_ = false;
-  std::unique_ptr<DocumentCursor> reread_;
+  std::unique_ptr<Cursor> reread_;
   Status failure_;
 };
 

@@ -64,7 +64,7 @@ struct PagedQuery {
 // server may run a sorted or grouped query again for each.
 //
 // Threads: one at a time.
-class PagedCursor final : public DocumentCursor {
+class PagedCursor final : public Cursor {
  public:
   PagedCursor(PageFetcher fetcher, PagedQuery query);
 

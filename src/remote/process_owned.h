@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "env/forks.h"
-#include "txn/delegate.h"
+#include "remote/endpoint.h"
 
 namespace ashlar::remote {
 
@@ -14,45 +14,48 @@ namespace ashlar::remote {
 template <typename Pointer>
 class ProcessOwned {
  public:
-  explicit ProcessOwned(Pointer pointer)
-      : pointer_(std::make_unique<Pointer>(std::move(pointer))) {}
+  explicit ProcessOwned(Pointer pointer) : pointer_(std::move(pointer)) {}
   ProcessOwned(const ProcessOwned&) = delete;
   ProcessOwned& operator=(const ProcessOwned&) = delete;
   ~ProcessOwned() {
-    if (forks_ != fork_count()) [[maybe_unused]]
-      const Pointer* const leaked = pointer_.release();
+    if (is_own()) pointer_.~Pointer();
   }
 
+  bool is_own() const { return forks_ == fork_count(); }
   Status check_process() const {
-    if (forks_ == fork_count()) return {};
+    if (is_own()) return {};
     return Status::invalid_argument(
         "a transaction, snapshot or range from before fork() cannot be used in the child");
   }
-  Pointer& operator*() const { return *pointer_; }
-  Pointer& operator->() const { return *pointer_; }
+  auto& operator*(this auto& self) { return self.pointer_; }
+  auto& operator->(this auto& self) { return self.pointer_; }
 
  private:
-  std::unique_ptr<Pointer> pointer_;
+  union {
+    Pointer pointer_;
+  };
   const unsigned forks_ = watch_forks();
 };
 
 // Shows the rows of another cursor, in the process that opened it.
-class OwnedCursor : public DocumentCursor {
+template <typename Pointer>
+class BasicOwnedCursor : public Cursor {
  public:
-  explicit OwnedCursor(std::shared_ptr<DocumentCursor> rows) : rows_(std::move(rows)) { show(); }
+  explicit BasicOwnedCursor(Pointer rows) : rows_(std::move(rows)) { show(); }
 
   void next() override {
-    failure_ = rows_.check_process();
-    if (failure_.ok()) rows_->next();
+    valid_ = false;  // if memory runs out
+    if (!rows_.is_own()) return continue_with(rows_.check_process());
+    rows_->next();
     show();
   }
   const Status& status() const override { return failure_.ok() ? rows_->status() : failure_; }
   std::string resume_token() const override {
-    return rows_.check_process().ok() ? rows_->resume_token() : std::string();
+    return rows_.is_own() ? rows_->resume_token() : std::string();
   }
 
  protected:
-  void continue_with(rpc::Scan rows) {
+  void continue_with(Result<Pointer> rows) {
     failure_ = rows.status();
     if (rows.ok()) *rows_ = *std::move(rows);
     show();
@@ -61,11 +64,18 @@ class OwnedCursor : public DocumentCursor {
  private:
   void show() {
     valid_ = failure_.ok() && rows_->valid();
-    if (valid_) entry_ = rows_->entry();
+    if (valid_) entry_ = whole_entry(rows_->entry());
   }
 
-  ProcessOwned<std::shared_ptr<DocumentCursor>> rows_;
+  ProcessOwned<Pointer> rows_;
   Status failure_;
 };
+
+using OwnedCursor = BasicOwnedCursor<std::unique_ptr<Cursor>>;
+
+inline Scan owned(Scan rows) {
+  ASHLAR_TRY(rows.status());
+  return {std::make_unique<OwnedCursor>(*std::move(rows))};
+}
 
 }  // namespace ashlar::remote

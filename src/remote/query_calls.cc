@@ -7,7 +7,7 @@
 #include "query/listed_keys.h"
 #include "query/query_spec.h"
 #include "query/update_text.h"
-#include "remote/calls.h"
+#include "remote/link_backend.h"
 #include "remote/paged_cursor.h"
 #include "remote/server_errors.h"
 #include "txn/range_check.h"
@@ -22,15 +22,16 @@ constexpr uint64_t kMaximumRowsAtOnce = 1000;
 constexpr uint64_t kRowsOfShortScan = 100;
 
 // ASH.PREFIX asks only one shard if the prefix has a hash tag.
-PagedQuery range_query(const Call& call, std::string_view to, Rows rows) {
-  PagedQuery query{
-      .words = {"ASH.PREFIX", std::string(call.key)}, .rows = rows, .limit = call.limit};
+PagedQuery range_query(const RangeCall& call) {
+  PagedQuery query{.words = {"ASH.PREFIX", std::string(call.from)},
+                   .rows = call.keys_only ? Rows::kKeys : Rows::kEntries,
+                   .limit = call.limit};
   // A server would take a wildcard in a prefix for a mistake.
-  if (call.key.empty() || has_wildcard(call.key) || to != end_of_prefix(call.key)) {
-    query.words = {"ASH.RANGE", std::string(std::max(call.key, kLeastKey)), std::string(to)};
+  if (call.from.empty() || has_wildcard(call.from) || call.to != end_of_prefix(call.from)) {
+    query.words = {"ASH.RANGE", std::string(std::max(call.from, kLeastKey)), std::string(call.to)};
   }
   if (call.reverse) query.words.emplace_back("REV");
-  if (rows == Rows::kKeys) query.words.emplace_back("KEYSONLY");
+  if (call.keys_only) query.words.emplace_back("KEYSONLY");
   return query;
 }
 
@@ -38,36 +39,33 @@ void add_clause(std::string_view keyword, std::string_view value, Words* words) 
   if (!value.empty()) words->insert(words->end(), {std::string(keyword), std::string(value)});
 }
 
-Result<Words> query_words(std::string_view command, const Call& call) {
+// With the order and the projection, where the command has them.
+Result<Words> query_words(std::string_view command, const QueryCall& call) {
+  using enum QueryCall::Kind;
   // This is the last moment at which a write can be called off.
-  if (call.query->progress && !call.query->progress(0)) {
+  if (call.options->progress && !call.options->progress(0)) {
     return Status::aborted("the query was ended by its caller");
   }
-  ASHLAR_TRY(QuerySpec::make(call.key, call.value, *call.query).status());
-  if (!call.query->after.empty() && call.method != Method::kFind &&
-      call.method != Method::kExplain) {
+  ASHLAR_TRY(QuerySpec::make(call.prefix, call.filter, *call.options).status());
+  ASHLAR_TRY_ASSIGN(const QueryOptions options, portable_options(call));
+  const bool shows_documents = call.kind == kFind || call.kind == kExplain;
+  if (!options.after.empty() && !shows_documents) {
     return Status::unsupported("on a server, only find and explain take a resume token");
   }
-  Words words = {std::string(command), std::string(call.key), std::string(call.value)};
-  if (call.method == Method::kDistinct || call.method == Method::kUpdateWhere ||
-      call.method == Method::kUpdateOne) {
+  Words words = {std::string(command), std::string(call.prefix), std::string(call.filter)};
+  if (call.kind == kDistinct || call.kind == kUpdate || call.kind == kUpdateOne)
     words.emplace_back(call.operand);
-  }
-  add_clause("PLAN", call.query->plan, &words);
-  return words;
-}
-
-void add_order(const QueryOptions& options, Words* words) {
+  add_clause("PLAN", options.plan, &words);
+  if (!shows_documents && !call.writes()) return words;
   for (const SortField& field : options.sort) {
-    words->insert(words->end(), {"SORTBY", field.path, field.descending ? "DESC" : "ASC"});
+    words.insert(words.end(), {"SORTBY", field.path, field.descending ? "DESC" : "ASC"});
   }
-  add_clause("COLLATION", options.collation, words);
-}
-
-void add_projection(const QueryOptions& options, Words* words) {
-  for (const std::string& field : options.fields) words->insert(words->end(), {"FIELD", field});
-  for (const std::string& field : options.without) words->insert(words->end(), {"WITHOUT", field});
-  if (options.keys_only) words->emplace_back("KEYSONLY");
+  add_clause("COLLATION", options.collation, &words);
+  if (!shows_documents) return words;
+  for (const std::string& field : options.fields) words.insert(words.end(), {"FIELD", field});
+  for (const std::string& field : options.without) words.insert(words.end(), {"WITHOUT", field});
+  if (options.keys_only) words.emplace_back("KEYSONLY");
+  return words;
 }
 
 // The server has no LIMIT 0, but skipping everything has the same effect.
@@ -89,29 +87,17 @@ void add_grouping(const Grouping& grouping, Words* words) {
   }
 }
 
-rpc::Scan pages_of(PageFetcher fetcher, PagedQuery query) {
+Scan pages_of(PageFetcher fetcher, PagedQuery query) {
   auto cursor = std::make_unique<PagedCursor>(std::move(fetcher), std::move(query));
   ASHLAR_TRY(cursor->status());
   return {std::move(cursor)};
 }
 
-rpc::Scan scan_documents(PageFetcher fetcher, const Call& call, Paging paging) {
-  paging.is_cautious = false;
-  const QueryOptions& options = *call.query;
-  ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.FIND", call));
-  add_order(options, &words);
-  add_projection(options, &words);
-  return pages_of(
-      std::move(fetcher),
-      {std::move(words), options.keys_only ? Rows::kKeys : Rows::kEntries, options.limit,
-       options.skip, options.after, options.progress, paging, !options.sort.empty()});
-}
-
 // For groups and distinct values. The caller sorts and cuts them; see query/result_window.h.
-rpc::Scan scan_results(PageFetcher fetcher, Call call) {
-  const QueryOptions options{.plan = call.query->plan, .progress = call.query->progress};
-  call.query = &options;
-  const bool groups = call.method == Method::kGroup;
+Scan scan_results(PageFetcher fetcher, QueryCall call) {
+  const QueryOptions options{.plan = call.options->plan, .progress = call.options->progress};
+  call.options = &options;
+  const bool groups = call.kind == QueryCall::Kind::kGroup;
   ASHLAR_TRY_ASSIGN(Words words, query_words(groups ? "ASH.GROUP" : "ASH.DISTINCT", call));
   if (groups) add_grouping(*call.grouping, &words);
   return pages_of(std::move(fetcher),
@@ -158,7 +144,7 @@ Result<uint64_t> change_listed_keys(Link& link, Result<ListedChange> change) {
 }
 
 // The rows of one reply: a key, then a value unless there are only keys, then a token if asked for.
-class WholePage final : public DocumentCursor {
+class WholePage final : public Cursor {
  public:
   WholePage(std::vector<Reply> elements, bool has_values, bool has_tokens)
       : elements_(std::move(elements)), has_values_(has_values), has_tokens_(has_tokens) {
@@ -186,120 +172,131 @@ class WholePage final : public DocumentCursor {
   const Status status_;
 };
 
-}  // namespace
-
-rpc::Scan scan_at_once(Link& link, const Call& call) {
-  const bool finds = call.method == Method::kFind;
-  const uint64_t limit = finds ? call.query->limit : call.limit;
-  const bool is_limited = limit <= kMaximumRowsAtOnce;
-  // A sort that has more rows would be done twice. The server ignores SKIP after a token.
-  if (limit == 0 || (call.query != nullptr && !finds) ||
-      (finds && ((!is_limited && !call.query->sort.empty()) ||
-                 (call.query->skip != 0 && !call.query->after.empty()))))
-    return {nullptr};
-  const bool has_values = finds ? !call.query->keys_only : call.method == Method::kRange;
-  Words words;
-  if (finds) {
-    ASHLAR_TRY_ASSIGN(words, query_words("ASH.FIND", call));
-    add_order(*call.query, &words);
-    add_projection(*call.query, &words);
-    add_window({.skip = call.query->skip}, &words);
-    add_clause("AFTER", call.query->after, &words);
-    words.emplace_back("TOKENS");
-  } else {
-    words = has_values ? range_query(call, call.value, Rows::kEntries).words
-                       : range_query(call, end_of_prefix(call.key), Rows::kKeys).words;
-  }
-  add_clause("LIMIT", std::to_string(is_limited ? limit : kRowsOfShortScan), &words);
-  Result<Reply> reply =
-      link.query_at_snapshot(long_read(std::move(words)), finds ? call.query->progress : nullptr);
+// Null if there are more rows than the server sends at once.
+Scan whole_page(Link& link, Words words, uint64_t limit, bool has_values,
+                const QueryOptions* query) {
+  add_clause("LIMIT", std::to_string(limit <= kMaximumRowsAtOnce ? limit : kRowsOfShortScan),
+             &words);
+  Result<Reply> reply = link.query_at_snapshot(long_read(std::move(words)),
+                                               query != nullptr ? query->progress : nullptr);
   if (reply.status().is(StatusCode::kAborted) || reply.status().is(StatusCode::kIoError))
     return reply.status();
   if (!reply.ok() || reply->items.size() != 2) return {nullptr};
-  auto page = std::make_unique<WholePage>(std::move(reply->items[1].items), has_values, finds);
+  auto page =
+      std::make_unique<WholePage>(std::move(reply->items[1].items), has_values, query != nullptr);
   const bool is_whole = reply->items[0].text.empty() || page->rows() == limit;
   return {is_whole ? std::move(page) : nullptr};
 }
 
-rpc::Scan scan_with(PageFetcher fetcher, const Call& call, const Paging& paging) {
-  if (call.method == Method::kFind) {
-    return scan_documents(std::move(fetcher), call, paging);
+}  // namespace
+
+Result<QueryOptions> portable_options(const QueryCall& call) {
+  QueryOptions options = *call.options;
+  if (options.fields.empty() && !options.fields.is_all() &&
+      (call.kind == QueryCall::Kind::kFind || call.kind == QueryCall::Kind::kExplain)) {
+    ASHLAR_TRY(QuerySpec::make(call.prefix, call.filter, options).status());
+    options.fields = FieldList::all();
+    options.without = {"$"};
   }
-  if (call.query != nullptr) return scan_results(std::move(fetcher), call);
-  PagedQuery query = call.method == Method::kKeys
-                         ? range_query(call, end_of_prefix(call.key), Rows::kKeys)
-                         : range_query(call, call.value, Rows::kEntries);
+  if (!lacks_sort_guard(options)) return options;
+  ASHLAR_TRY_ASSIGN(options.sort, read_signs(options.sort));
+  if (lacks_sort_guard(options)) options.sort.emplace_back(std::string(kSortGuard));
+  return options;
+}
+
+Scan scan_at_once(Link& link, const RangeCall& call) {
+  if (call.limit == 0) return {nullptr};
+  return whole_page(link, range_query(call).words, call.limit, !call.keys_only, nullptr);
+}
+
+Scan scan_at_once(Link& link, const QueryCall& call) {
+  const QueryOptions& options = *call.options;
+  // A sort that has more rows would be done twice. The server ignores SKIP after a token.
+  if (options.limit == 0 || call.has_groups() ||
+      (options.limit > kMaximumRowsAtOnce && !options.sort.empty()) ||
+      (options.skip != 0 && !options.after.empty()))
+    return {nullptr};
+  ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.FIND", call));
+  add_window({.skip = options.skip}, &words);
+  add_clause("AFTER", options.after, &words);
+  words.emplace_back("TOKENS");
+  return whole_page(link, std::move(words), options.limit, !options.keys_only, &options);
+}
+
+Scan scan_with(PageFetcher fetcher, const RangeCall& call, const Paging& paging) {
+  PagedQuery query = range_query(call);
   query.paging = {.is_cautious = paging.is_cautious, .used = paging.used};
   query.is_reverse = call.reverse;
-  query.first_rows = static_cast<uint64_t>(call.number);
+  query.first_rows = call.first_rows;
   return pages_of(std::move(fetcher), std::move(query));
 }
 
-Result<uint64_t> count_range(Link& link, const Call& call) {
-  Words words = range_query(call, call.value, Rows::kKeys).words;
+Scan scan_with(PageFetcher fetcher, const QueryCall& call, Paging paging) {
+  if (call.has_groups()) return scan_results(std::move(fetcher), call);
+  paging.is_cautious = false;
+  const QueryOptions& options = *call.options;
+  ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.FIND", call));
+  return pages_of(
+      std::move(fetcher),
+      {std::move(words), options.keys_only ? Rows::kKeys : Rows::kEntries, options.limit,
+       options.skip, options.after, options.progress, paging, !options.sort.empty()});
+}
+
+Result<uint64_t> LinkBackend::count_range(Bytes from, Bytes to) {
+  Words words = range_query({.from = from, .to = to, .keys_only = true}).words;
   words.emplace_back("COUNTONLY");
-  ASHLAR_TRY_ASSIGN(const Reply reply, link.call(long_read(std::move(words))));
+  ASHLAR_TRY_ASSIGN(const Reply reply, link_->call(long_read(std::move(words))));
   return static_cast<uint64_t>(reply.number);
 }
 
-Result<uint64_t> count_where(Link& link, const Call& call) {
+Result<uint64_t> LinkBackend::count_where(const QueryCall& call) {
   ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.COUNT", call));
-  add_window(*call.query, &words);
+  add_window(*call.options, &words);
   ASHLAR_TRY_ASSIGN(const Reply reply,
-                    link.query(long_read(std::move(words)), call.query->progress));
+                    link_->query(long_read(std::move(words)), call.options->progress));
   return static_cast<uint64_t>(reply.number);
 }
 
-Result<rpc::Updated> update_where(Link& link, const Call& call) {
-  const QueryOptions& options = *call.query;
+Result<Changed> LinkBackend::change_where(const QueryCall& call) {
+  const QueryOptions& options = *call.options;
+  const bool deletes = call.kind == QueryCall::Kind::kDelete;
   if (lists_keys(options.after)) {
-    auto change = ListedChange::make(call.key, call.value, call.operand, options.after);
-    ASHLAR_TRY_ASSIGN(const uint64_t changed, change_listed_keys(link, std::move(change)));
-    return rpc::Updated{changed};
+    auto change =
+        ListedChange::make(call.prefix, call.filter,
+                           deletes ? std::nullopt : std::optional(call.operand), options.after);
+    ASHLAR_TRY_ASSIGN(const uint64_t changed, change_listed_keys(*link_, std::move(change)));
+    return Changed{changed};
   }
-  ASHLAR_TRY(parse_update(call.operand).status());
-  ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.UPDATE", call));
-  add_order(options, &words);
+  if (!deletes) ASHLAR_TRY(parse_update(call.operand).status());
+  ASHLAR_TRY_ASSIGN(Words words, query_words(deletes ? "ASH.DELETE" : "ASH.UPDATE", call));
   add_window(options, &words);
   if (options.upsert) words.emplace_back("UPSERT");
   add_clause("KEY", options.upsert_key, &words);
-  if (call.method == Method::kUpdateOne) words.emplace_back("RETURNING");
-  ASHLAR_TRY_ASSIGN(const Reply reply, link.call(long_write(std::move(words))));
-  if (call.method == Method::kUpdateOne) {
-    if (reply.items.size() != 2) return rpc::Updated();
-    return rpc::updated_one({reply.items[0].text, reply.items[1].text});
+  if (call.kind == QueryCall::Kind::kUpdateOne) words.emplace_back("RETURNING");
+  ASHLAR_TRY_ASSIGN(const Reply reply, link_->call(long_write(std::move(words))));
+  if (call.kind == QueryCall::Kind::kUpdateOne) {
+    if (reply.items.size() != 2) return Changed();
+    return Changed{1, {reply.items[0].text, reply.items[1].text}};
   }
-  if (!options.upsert) return rpc::Updated{static_cast<uint64_t>(reply.number)};
+  if (!options.upsert) return Changed{static_cast<uint64_t>(reply.number)};
   if (reply.items.size() != 2) return unexpected_reply();
-  return rpc::Updated{static_cast<uint64_t>(reply.items[0].number), reply.items[1].text};
+  return Changed{static_cast<uint64_t>(reply.items[0].number), {reply.items[1].text, {}}};
 }
 
-Result<uint64_t> delete_where(Link& link, const Call& call) {
-  if (const std::string& token = call.query->after; lists_keys(token))
-    return change_listed_keys(link, ListedChange::make(call.key, call.value, {}, token));
-  ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.DELETE", call));
-  add_order(*call.query, &words);
-  add_window(*call.query, &words);
-  ASHLAR_TRY_ASSIGN(const Reply reply, link.call(long_write(std::move(words))));
-  return static_cast<uint64_t>(reply.number);
-}
-
-Result<std::string> explain_as(Link& link, const Call& call, bool as_json) {
-  const QueryOptions& options = *call.query;
+Result<std::string> LinkBackend::explain_as(const QueryCall& call, bool as_json) {
+  const QueryOptions& options = *call.options;
   ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.EXPLAIN", call));
-  add_order(options, &words);
-  add_projection(options, &words);
   add_window(options, &words);
   add_clause("AFTER", options.after, &words);
   if (as_json) words.emplace_back("JSON");
-  ASHLAR_TRY_ASSIGN(Reply reply, link.query(long_read(std::move(words)), options.progress));
+  ASHLAR_TRY_ASSIGN(Reply reply, link_->query(long_read(std::move(words)), options.progress));
   return std::move(reply.text);
 }
 
-Result<Explanation> explain(Link& link, const Call& call) {
+Result<Explanation> LinkBackend::explain(const QueryCall& call) {
   Explanation explanation;
-  ASHLAR_TRY_ASSIGN(explanation.text, explain_as(link, call, false));
-  ASHLAR_TRY_ASSIGN(explanation.json, explain_as(link, call, true));
+  ASHLAR_TRY_ASSIGN(explanation.text, explain_as(call, false));
+  ASHLAR_TRY_ASSIGN(explanation.json, explain_as(call, true));
   return explanation;
 }
 

@@ -6,8 +6,9 @@
 
 #include "base/best_effort.h"
 #include "client/address_book.h"
-#include "remote/calls.h"
-#include "remote/handles.h"
+#include "remote/link_backend.h"
+#include "remote/process_owned.h"
+#include "remote/remote_transaction.h"
 #include "remote/write_queue.h"
 
 namespace ashlar::remote {
@@ -18,9 +19,9 @@ constexpr std::chrono::milliseconds kReconnectPause{50};
 constexpr std::chrono::milliseconds kRollbackTime{500};
 
 // The server applies its own durability, which may be the weaker one.
-Status make_durable(Link& link, std::optional<Durability> durability) {
+Status make_durable(LinkBackend backend, std::optional<Durability> durability) {
   if (durability != Durability::kDisk) return {};
-  const Status synced = sync_log(link);
+  const Status synced = backend.sync();
   return synced.ok() ? Status() : uncertain(synced.message());
 }
 
@@ -50,7 +51,7 @@ void report_stopped_scans(Link& link, const std::multiset<Words>& scans) {
 //
 // Ownership: shared with its cursors.
 // Threads:   any, since it may stand for a snapshot.
-class ServerTransaction final : public rpc::Delegate,
+class ServerTransaction final : public Forwarder<Counterpart, LinkBackend>,
                                 public std::enable_shared_from_this<ServerTransaction> {
  public:
   explicit ServerTransaction(std::shared_ptr<Link> link,
@@ -67,23 +68,34 @@ class ServerTransaction final : public rpc::Delegate,
     if (Link* const link = link_.get()) best_effort([link] { (void)link->rollback(); });
   }
 
-  Result<Answer> run(const Call& call) override {
-    const Locked lock(mutex_);
-    const WaitLimit limit(link_->call_timeout(), std::chrono::steady_clock::now());
-    if (call.method != Method::kCommit && call.method != Method::kRollback) {
-      const Link::Queuing queuing(*link_, call.is_queued);
-      return run_on(*link_, call);
-    }
-    const std::shared_ptr<Link> link = std::move(link_);
-    if (call.method == Method::kRollback) return answer_of(link->rollback());
-    if (paging_.used != nullptr) report_stopped_scans(*link, paging_.used->unfinished);
-    ASHLAR_TRY(link->commit(paging_.used != nullptr ? stop_clauses(paging_.used->stops) : Words()));
-    return answer_of(
-        make_durable(*link, call.write.durability ? call.write.durability : durability_));
-  }
-
-  rpc::Scan scan(const Call& call) override {
+  Scan range(const RangeCall& call) override { return scan(call); }
+  Scan query(const QueryCall& call) override { return scan(call); }
+  Scan scan(const auto& call) {
     return scan_with(std::bind_front(&ServerTransaction::fetch, shared_from_this()), call, paging_);
+  }
+  Status replace(Bytes key, Bytes value) override {
+    return read(&LinkBackend::replace, key, value);
+  }
+  Status savepoint(Bytes name) override {
+    return on_link([&](auto& link) { return link->savepoint(name); });
+  }
+  Status rollback_to(Bytes name) override {
+    return on_link([&](auto& link) { return link->rollback_to(name); });
+  }
+  Status send_queue() override {
+    return on_link([](auto& link) { return link->send_queue(); });
+  }
+  Status commit(bool needs_disk) override {
+    return on_link([&](auto& own) -> Status {
+      const std::shared_ptr<Link> link = std::move(own);
+      if (paging_.used != nullptr) report_stopped_scans(*link, paging_.used->unfinished);
+      ASHLAR_TRY(
+          link->commit(paging_.used != nullptr ? stop_clauses(paging_.used->stops) : Words()));
+      return make_durable(LinkBackend(link), needs_disk ? Durability::kDisk : durability_);
+    });
+  }
+  void rollback() override {
+    (void)on_link([](auto& link) { return std::exchange(link, nullptr)->rollback(); });
   }
 
   std::shared_ptr<Link> link() {
@@ -92,6 +104,19 @@ class ServerTransaction final : public rpc::Delegate,
   }
 
  private:
+  Status on_link(const std::function<Status(std::shared_ptr<Link>&)>& use) {
+    const Locked lock(mutex_);
+    const std::shared_ptr<Link> kept = link_;
+    const WaitLimit limit(kept->call_timeout(), std::chrono::steady_clock::now());
+    const Link::Queuing queuing(*kept, may_queue_call);
+    return use(link_);
+  }
+  Status via(const WriteOptions* /*write*/, const Use& use) override {
+    return on_link([&](auto& link) {
+      LinkBackend backend(link);
+      return use(backend);
+    });
+  }
   Result<Reply> fetch(Request request, const QueryProgress& progress) {
     const Locked lock(mutex_);
     if (link_ == nullptr) return Status::invalid_argument("the transaction has ended");
@@ -117,14 +142,14 @@ Status Server::reach() {
 }
 
 // Runs `use` again while it has had no effect because the server cannot be reached.
-template <typename Use>
-auto Server::with_link(const Use& use) -> decltype(use(std::shared_ptr<Link>())) {
+template <typename Call>
+auto Server::with_link(const Call& use) -> decltype(use(std::shared_ptr<Link>())) {
   using Outcome = decltype(use(std::shared_ptr<Link>()));
   return timer_.run([&](CallScope::Time since) -> Outcome {
     while (true) {
       Result<std::shared_ptr<Link>> link = lease();
       Outcome outcome = link.ok() ? use(*std::move(link)) : Outcome(link.status());
-      if (!is_unreachable(outcome.status()) ||
+      if (!is_unreachable(status_of(outcome)) ||
           std::chrono::steady_clock::now() + 2 * kReconnectPause >= since + settings_.patience)
         return outcome;
       if (CallScope::is_interrupted()) return Status::aborted("the wait was interrupted");
@@ -154,73 +179,75 @@ void Server::take_back(std::unique_ptr<Link> link) {
   if (idle_.size() < kMaximumIdleLinks) idle_.push_back(std::move(link));
 }
 
-Result<std::shared_ptr<Link>> Server::link_of(const Transaction& transaction) {
-  const auto open = std::dynamic_pointer_cast<ServerTransaction>(counterpart_of(transaction));
-  if (open == nullptr) return rpc::mismatched_call();
+Result<std::shared_ptr<Link>> Server::link_of(TransactionBackend& transaction) {
+  auto* const open = dynamic_cast<ServerTransaction*>(counterpart_of(transaction));
+  if (open == nullptr) return mismatched_call();
   return open->link();
 }
 
-Result<Answer> Server::run(const Call& call) {
-  return with_link([&](const std::shared_ptr<Link>& link) -> Result<Answer> {
-    Result<Answer> answer = run_on(*link, call);
-    if (answer.ok()) ASHLAR_TRY(make_durable(*link, call.write.durability));
-    // With time left the server has not fallen silent, so another attempt may get an answer.
-    if (changes_indexes(call.method) && answer.status().is(StatusCode::kUncertain) &&
-        WaitLimit::left().count() > 0 && !CallScope::is_interrupted()) {
-      return Status(StatusCode::kUncertain, StatusSubcode::kReplyLost,
-                    std::string(answer.status().message()));
-    }
-    return answer;
+Status Server::via(const WriteOptions* write, const Use& use) {
+  return with_link([&](std::shared_ptr<Link> link) -> Status {
+    LinkBackend backend(std::move(link), this);
+    ASHLAR_TRY(use(backend));
+    return write != nullptr ? make_durable(backend, write->durability) : Status();
   });
 }
 
-rpc::Scan Server::scan(const Call& call) {
-  return with_link([&](std::shared_ptr<Link> link) { return scan_on(std::move(link), call); });
+Scan Server::via_scan(const Open& open) {
+  return owned(Forwarder::via_scan(open));
 }
 
-rpc::Scan Server::scan_on(std::shared_ptr<Link> link, const Call& call) {
+Result<Snapshot> Server::snapshot() {
+  return settings_.is_for_cli ? make_snapshot(shared_from_this(), 0)
+                              : DatabaseForwarder::snapshot();
+}
+
+Scan LinkBackend::scan(Bytes prefix, const auto& call) {
+  std::shared_ptr<Link> link = std::move(link_);
   if (link->takes_snapshots()) {
-    rpc::Scan page = scan_at_once(*link, call);
+    Scan page = scan_at_once(*link, call);
     if (!page.ok() || *page != nullptr) return page;
-  }
-  // A prefix with a hash tag needs only its shard.
-  if (link->takes_snapshots() && link->is_gateway() &&
-      call.key.find('}') != std::string_view::npos) {
-    ASHLAR_TRY(link->begin(snapshot_options(), Link::Reads::kDeferred));
-    rpc::Scan rows = std::make_shared<ServerTransaction>(link)->scan(call);
-    if (!rows.status().is(StatusCode::kConflict)) return rows;
-  }
-  if (link->takes_snapshots()) {
+    // A prefix with a hash tag needs only its shard.
+    if (link->is_gateway() && prefix.contains('}')) {
+      ASHLAR_TRY(link->begin(snapshot_options(), Link::Reads::kDeferred));
+      Scan rows = std::make_shared<ServerTransaction>(link)->scan(call);
+      if (!rows.status().is(StatusCode::kConflict)) return rows;
+    }
     ASHLAR_TRY(link->begin(snapshot_options(), Link::Reads::kAtCut));
     return std::make_shared<ServerTransaction>(std::move(link))->scan(call);
   }
   link.reset();
-  const auto fetch = [pool = shared_from_this()](const Request& request,
-                                                 const QueryProgress& progress) {
+  const auto fetch = [pool = pool_->shared_from_this()](const Request& request,
+                                                        const QueryProgress& progress) {
     return pool->with_link(
         [&](const std::shared_ptr<Link>& any) { return any->query(request, progress); });
   };
   return scan_with(fetch, call, {});
 }
 
-Result<Transaction> Server::begin(const TransactionOptions& options, const rpc::Attempt& given) {
-  const rpc::Attempt attempt = settings_.is_for_cli ? rpc::Attempt{given.conflicts} : given;
-  return with_link([&](std::shared_ptr<Link> link) -> Result<Transaction> {
-    ASHLAR_TRY(link->begin_attempt(attempt, options));
-    return make_transaction(std::make_shared<ServerTransaction>(std::move(link), options), options,
-                            attempt.may_queue);
-  });
+Scan LinkBackend::range(const RangeCall& call) {
+  return scan(call.from, call);
 }
 
-Result<Snapshot> Server::snapshot() {
-  if (settings_.is_for_cli) return make_snapshot(shared_from_this(), 0);
-  return with_link([](std::shared_ptr<Link> link) -> Result<Snapshot> {
-    if (link->is_cluster())
-      return Status::unsupported("a cluster has no snapshot of all its shards");
-    uint64_t sequence = 0;
-    ASHLAR_TRY(link->begin(snapshot_options(), Link::Reads::kWithFeed, &sequence));
-    return make_snapshot(std::make_shared<ServerTransaction>(std::move(link)), sequence);
-  });
+Scan LinkBackend::query(const QueryCall& call) {
+  return scan(call.prefix, call);
+}
+
+Result<std::shared_ptr<TransactionBackend>> LinkBackend::begin(const TransactionOptions& options,
+                                                               const Attempt& given) {
+  const Attempt attempt =
+      pool_->settings_.is_for_cli ? Attempt{given.conflicts} : without_failing_queue(given);
+  ASHLAR_TRY(link_->begin_attempt(attempt, options));
+  return make_transaction(std::make_shared<ServerTransaction>(std::move(link_), options), options,
+                          attempt.may_queue);
+}
+
+Result<Snapshot> LinkBackend::snapshot() {
+  if (link_->is_cluster())
+    return Status::unsupported("a cluster has no snapshot of all its shards");
+  uint64_t sequence = 0;
+  ASHLAR_TRY(link_->begin(snapshot_options(), Link::Reads::kWithFeed, &sequence));
+  return make_snapshot(std::make_shared<ServerTransaction>(std::move(link_)), sequence);
 }
 
 }  // namespace ashlar::remote

@@ -4,6 +4,7 @@
 #include <memory>
 #include <vector>
 
+#include "api/forwarder.h"
 #include "base/mutex.h"
 #include "remote/call_timer.h"
 #include "remote/endpoint.h"
@@ -15,26 +16,25 @@ namespace ashlar::remote {
 //
 // Ownership: shared with those.
 // Threads:   any.
-class Server final : public Endpoint, public std::enable_shared_from_this<Server> {
+class Server final : public DatabaseForwarder, public std::enable_shared_from_this<Server> {
  public:
   explicit Server(Settings settings);
 
   Status reach() override;
-  Result<Answer> run(const Call& call) override;
-  rpc::Scan scan(const Call& call) override;
-  Result<Transaction> begin(const TransactionOptions& options,
-                            const rpc::Attempt& attempt) override;
   Result<Snapshot> snapshot() override;
 
   // The link returns to the pool with its last owner.
   Result<std::shared_ptr<Link>> lease();
   // The link of an open transaction on a server.
-  static Result<std::shared_ptr<Link>> link_of(const Transaction& transaction);
+  static Result<std::shared_ptr<Link>> link_of(TransactionBackend& transaction);
 
  private:
-  template <typename Use>
-  auto with_link(const Use& use) -> decltype(use(std::shared_ptr<Link>()));
-  rpc::Scan scan_on(std::shared_ptr<Link> link, const Call& call);
+  friend class LinkBackend;
+
+  template <typename Call>
+  auto with_link(const Call& use) -> decltype(use(std::shared_ptr<Link>()));
+  Status via(const WriteOptions* write, const Use& use) override;
+  Scan via_scan(const Open& open) override;
   void take_back(std::unique_ptr<Link> link);
 
   Settings settings_;

@@ -44,10 +44,12 @@ Status status_of_error(std::string_view text, std::string_view server) {
   const redis::Error error = redis::read_error(text);
   // These requests are well formed, so a server refuses them only for their size.
   if (error.kind == ErrorKind::kProtocol) return Status::too_large(error.message);
-  const bool is_plain = error.kind == ErrorKind::kInvalidArgument;
-  return {redis::status_code_of(error.kind),
-          is_plain ? StatusSubcode::kUntaggedError : StatusSubcode::kNone,
-          describe_server_error(error, server)};
+  const StatusSubcode subcode = error.kind == ErrorKind::kInvalidArgument
+                                    ? StatusSubcode::kUntaggedError
+                                : redis::forbids_command(error) ? StatusSubcode::kForbiddenCommand
+                                                                : StatusSubcode::kNone;
+  return {redis::status_code_of(error.kind), subcode, describe_server_error(error, server),
+          std::string(redis::index_of(error))};
 }
 
 }  // namespace
@@ -63,7 +65,7 @@ bool is_untagged(const Status& failure) {
 }
 
 bool refuses_command(const Status& failure) {
-  return failure.message().contains("no permissions to run");
+  return failure.subcode() == StatusSubcode::kForbiddenCommand;
 }
 
 bool is_stop_notice(const client::Reply& reply) {

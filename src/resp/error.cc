@@ -119,6 +119,20 @@ Error error_by_first_word(std::string_view text) {
   return {spec.kind, std::string(text.substr(spec.word.size()))};
 }
 
+std::string_view index_of(const Error& error) {
+  constexpr std::string_view kStart = "unique index '";
+  const std::string_view message = error.message;
+  const std::size_t start = message.find(kStart);
+  const std::size_t end = message.find("': the values ", start);
+  if (error.kind != ErrorKind::kDuplicate || end == message.npos || message.starts_with("upsert: "))
+    return {};
+  return message.substr(0, end).substr(start + kStart.size());
+}
+
+bool forbids_command(const Error& error) {
+  return error.message.contains("no permissions to run");
+}
+
 StatusCode status_code_of(ErrorKind kind) {
   return kind == ErrorKind::kNone ? StatusCode::kOk : error_spec_of(kind).code;
 }

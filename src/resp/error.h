@@ -77,6 +77,11 @@ Error read_error(std::string_view text);
 // rest may quote a client's input.
 Error error_by_first_word(std::string_view text);
 
+// What the wire text says in words. The unique index that a kDuplicate names, or nothing.
+std::string_view index_of(const Error& error);
+// Whether the user may not run the command with any arguments.
+bool forbids_command(const Error& error);
+
 // The code that the same failure has in the library.
 StatusCode status_code_of(ErrorKind kind);
 // Whether the first word of that kind is ERR.

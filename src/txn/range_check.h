@@ -6,7 +6,6 @@
 #include <string_view>
 
 #include "ashlar/result.h"
-#include "txn/usage.h"
 
 namespace ashlar {
 
@@ -32,18 +31,6 @@ inline bool ends_with_wildcard(std::string_view key) {
 }
 inline bool is_high_to_low(std::string_view from, std::string_view to) {
   return !to.empty() && from > to;
-}
-
-// Runs one of the checks for a program's own call. `open` gives the first entry of a range.
-template <typename Open, typename Check, typename... Arguments>
-[[gnu::cold]] Status check_outermost(const Open& open, Check check, Arguments... arguments) {
-  const InnerCalls inner;
-  if (!inner.is_outermost()) return {};
-  return check(arguments..., [&](std::string_view from, std::string_view to) -> Result<bool> {
-    const auto first = open(from, to);
-    if (!first.status().ok()) return first.status();
-    return first.begin() != first.end();
-  });
 }
 
 }  // namespace ashlar

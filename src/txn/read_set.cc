@@ -21,16 +21,22 @@ std::string describe_stored_key(std::string_view key) {
   return "key '" + shown + "'";
 }
 
+Status conflict_at(std::string_view key, const std::string& cause) {
+  return {StatusCode::kConflict,
+          {},
+          cause + "; run the transaction again",
+          is_system_key(key) ? std::string() : std::string(user_key(key))};
+}
+
 }  // namespace
 
 Status conflict_on(std::string_view key) {
-  return Status::conflict("another commit changed " + describe_stored_key(key) +
-                          "; run the transaction again");
+  return conflict_at(key, "another commit changed " + describe_stored_key(key));
 }
 
 Status expiry_conflict(std::string_view key) {
-  return Status::conflict((is_system_key(key) ? "a key" : describe_stored_key(key)) +
-                          " expired before the commit; run the transaction again");
+  return conflict_at(key, (is_system_key(key) ? "a key" : describe_stored_key(key)) +
+                              " expired before the commit");
 }
 
 Status check_unchanged(const LatestState& latest, std::string_view key, uint64_t hash,

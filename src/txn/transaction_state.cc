@@ -57,7 +57,6 @@ Status check_write(const WriteSet& writes, std::size_t bytes) {
 TransactionState::TransactionState(Engine& engine, const TransactionOptions& options,
                                    const WriteCompanionSource* source)
     : engine_(engine), options_(options), source_(source) {
-  usage_.note_options(options);
   hold_.owner = &options_.owner;
   engine_.hold_newest(lifetime_ns(), &hold_);
   snapshot_.emplace(hold_.sequence, nullptr);
@@ -421,10 +420,10 @@ Status TransactionState::commit_to(CommitRelay* relay) {
     status = writes_.fill(engine_, &commit);
     is_committing_ = true;
     if (status.ok()) {
-      status = relay != nullptr ? relay->commit(this, &commit)
-                                : engine_.write_through(
-                                      this, &commit,
-                                      usage_.needs_disk ? Durability::kDisk : options_.durability);
+      status = relay != nullptr
+                   ? relay->commit(this, &commit)
+                   : engine_.write_through(this, &commit,
+                                           needs_disk_ ? Durability::kDisk : options_.durability);
     }
     if (status.is(StatusCode::kConflict)) engine_.count_conflict();
   }

@@ -19,7 +19,6 @@
 #include "txn/first_expiry.h"
 #include "txn/prefetched_reads.h"
 #include "txn/read_set.h"
-#include "txn/usage.h"
 #include "txn/write_companion.h"
 #include "txn/write_set.h"
 
@@ -175,6 +174,8 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
     reads_.limit_keys(read_bytes);
   }
 
+  // The commit waits for the disk, whatever the options say.
+  void require_disk() { needs_disk_ = true; }
   virtual Status commit();
   // As commit(), but hands the commit to `relay`, unless that is null.
   Status commit_to(CommitRelay* relay);
@@ -205,7 +206,6 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
     return hold_.clock_ms;
   }
   Engine& engine() const { return engine_; }
-  TransactionUsage& usage() { return usage_; }
   const WriteCompanionSource* source() const { return source_; }
   // The last commit that it sees.
   SequenceNumber sequence() const { return hold_.sequence; }
@@ -286,7 +286,6 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   std::optional<Snapshot> snapshot_;  // of what hold_ holds; empty once the transaction has ended
   WriteSet writes_;
   ReadSet reads_;
-  TransactionUsage usage_;
   FirstExpiry first_expiry_;
   ExpiringReads expiring_reads_{&first_expiry_};
   // No commit up to `validated_` conflicts, as long as extent() stays the same.
@@ -306,6 +305,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   bool is_committing_ = false;  // pass() is for its own commit, not for a group's
   bool has_commit_lock_ = false;
   bool was_logged_ = false;
+  bool needs_disk_ = false;
   bool validates_expiry_ = false;
   bool has_turn_ = false;
   mutable bool has_told_time_ = false;  // by now_ms()

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/engine_transaction.h"
 #include "ashlar/transaction.h"
 #include "db/engine.h"
 #include "env/sim/eventful_env.h"
@@ -34,7 +35,8 @@ class TransactionTest : public testing::Test {
   }
 
   Transaction begin(const TransactionOptions& options = {}) {
-    return Transaction(std::make_shared<TransactionState>(*engine_, options));
+    return Transaction(std::make_shared<api::EngineTransaction>(
+        std::make_shared<TransactionState>(*engine_, options)));
   }
 
   // By another, in a commit of its own.

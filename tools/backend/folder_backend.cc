@@ -61,7 +61,7 @@ class FolderKeyWriter final : public KeyWriter {
 
 Status with_store(const Database& db, TransactionState* transaction,
                   const std::function<Status(redis::Store& store)>& use) {
-  if (transaction == nullptr && DatabaseInternals::delegate(db) != nullptr) {
+  if (transaction == nullptr && DatabaseInternals::is_connected(db)) {
     // The engine of a shared folder may be in another process.
     ASHLAR_TRY_ASSIGN(const auto view, Database::open(db.path(), {.read_only = true}));
     return with_store(*view, nullptr, use);
@@ -134,14 +134,14 @@ class FolderBackend final : public Backend {
     ASHLAR_TRY_ASSIGN(
         redis::BulkWriter writer,
         redis::BulkWriter::open(DatabaseInternals::engine(db_), DatabaseInternals::indexes(db_),
-                                DatabaseInternals::bound_transaction(db_)));
+                                DatabaseInternals::state(DatabaseInternals::bound(db_))));
     return {std::make_unique<FolderKeyWriter>(std::move(writer))};
   }
   Status sync() override { return db_.sync(); }
   Status flush() override { return db_.flush(); }
 
  private:
-  bool is_shared() const { return DatabaseInternals::delegate(db_) != nullptr; }
+  bool is_shared() const { return DatabaseInternals::is_connected(db_); }
   Result<bool> insert_all(const Batch& batch);
 
   std::optional<sharing::OnDemandService> service_;
@@ -179,15 +179,16 @@ Status FolderBackend::for_each_entry(std::string_view prefix, const VisitEntry& 
 // read the manifest before the first collection, and the log after it.
 Status FolderBackend::for_each_server_key(std::string_view prefix, Detail /*detail*/,
                                           const VisitServerKey& visit) {
-  return with_store(db_, DatabaseInternals::bound_transaction(db_), [&](redis::Store& store) {
-    const auto visit_key = [&](redis::Key key) -> Result<bool> {
-      Result<bool> goes_on = visit_stored_key(store, key, visit);
-      if (!goes_on.status().is(StatusCode::kCorruption)) return goes_on;
-      return Status::corruption(
-          fmt::format("{}: {}", redis::key_text(key), goes_on.status().message()));
-    };
-    return redis::for_each_server_key(store, prefix, end_of_prefix(prefix), visit_key);
-  });
+  return with_store(
+      db_, DatabaseInternals::state(DatabaseInternals::bound(db_)), [&](redis::Store& store) {
+        const auto visit_key = [&](redis::Key key) -> Result<bool> {
+          Result<bool> goes_on = visit_stored_key(store, key, visit);
+          if (!goes_on.status().is(StatusCode::kCorruption)) return goes_on;
+          return Status::corruption(
+              fmt::format("{}: {}", redis::key_text(key), goes_on.status().message()));
+        };
+        return redis::for_each_server_key(store, prefix, end_of_prefix(prefix), visit_key);
+      });
 }
 
 Result<std::vector<std::string>> FolderBackend::libraries() {
@@ -197,17 +198,18 @@ Result<std::vector<std::string>> FolderBackend::libraries() {
     for (auto& [name, library] : record.libraries) codes.push_back(std::move(library.code));
     return {};
   };
-  ASHLAR_TRY(with_store(db_, DatabaseInternals::bound_transaction(db_), read));
+  ASHLAR_TRY(with_store(db_, DatabaseInternals::state(DatabaseInternals::bound(db_)), read));
   return codes;
 }
 
 Status FolderBackend::for_each_skipped_name(std::string_view from, std::string_view to,
                                             const std::function<bool(std::string_view)>& visit) {
   if (!is_shared() && !DatabaseInternals::engine(db_).has_collection_format()) return {};
-  return with_store(db_, DatabaseInternals::bound_transaction(db_), [&](redis::Store& store) {
-    return redis::for_each_server_key(
-        store, from, to, [&](redis::Key key) { return key.database == 0 && visit(key.name); });
-  });
+  return with_store(
+      db_, DatabaseInternals::state(DatabaseInternals::bound(db_)), [&](redis::Store& store) {
+        return redis::for_each_server_key(
+            store, from, to, [&](redis::Key key) { return key.database == 0 && visit(key.name); });
+      });
 }
 
 bool FolderBackend::has_other_databases(std::string_view from, std::string_view to) {

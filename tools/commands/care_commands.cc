@@ -17,7 +17,8 @@ namespace ashlar::tools {
 namespace {
 
 Outcome stats(Session& session, const Arguments&) {
-  ASHLAR_TRY_ASSIGN(const Statistics statistics, DatabaseInternals::statistics(session.db()));
+  ASHLAR_TRY_ASSIGN(const Statistics statistics,
+                    DatabaseInternals::backend(session.db()).statistics());
   if (session.out().json()) {
     session.out().line(statistics.to_json());
   } else {

@@ -14,7 +14,6 @@
 #include "ashlar/call_scope.h"
 #include "base/status_subcode.h"
 #include "base/try.h"
-#include "connect/connected_database.h"
 #include "connect/shared_folder.h"
 #include "tools/backend/folder_backend.h"
 #include "tools/commands/hints.h"
@@ -46,7 +45,7 @@ Status with_url_of_holder(const Status& failure, const std::string& folder) {
 }
 
 Status without_passwords(const Status& failure) {
-  return {failure.code(), client::hide_passwords(failure.message())};
+  return failure.with_message(client::hide_passwords(failure.message()));
 }
 
 }  // namespace
@@ -141,7 +140,7 @@ Status Session::open(Access access) {
   database_ = std::move(opened).value();
   backend_ = make_folder_backend(*database_);
   read_only_view_ = options_.read_only || access == Access::kRead;
-  if (!read_only_view_ && DatabaseInternals::delegate(*database_) == nullptr) {
+  if (!read_only_view_ && !DatabaseInternals::is_connected(*database_)) {
     remove_stale_url(path_);
     handover_.watch(path_);
   }
@@ -155,7 +154,7 @@ Status Session::connect(const Target& server) {
     if (shows_server_notes_) out_.note(message);
   };
   const auto pool = std::make_shared<remote::Server>(std::move(settings));
-  auto connected = sharing::connect_through([pool] { return pool; }, path_, options_);
+  auto connected = DatabaseInternals::connect([pool] { return pool; }, path_, options_);
   if (connected.status().subcode() == StatusSubcode::kPasswordRequired) {
     hint("'ashlar --password-file FILE URL ...' or the variable ASHLAR_PASSWORD gives it");
   } else if (connected.status().subcode() == StatusSubcode::kUntrustedCertificate) {
@@ -208,7 +207,7 @@ Status Session::reopen() {
 }
 
 Status Session::share_folder() {
-  if (DatabaseInternals::delegate(*database_) != nullptr || in_transaction_ || is_script_ ||
+  if (DatabaseInternals::is_connected(*database_) || in_transaction_ || is_script_ ||
       options_.read_only)
     return {};
   handover_.stop();
@@ -233,7 +232,7 @@ Outcome Session::execute(const Command& command, const Result<Arguments>& parsed
   ASHLAR_TRY(check_places(command, arguments));
   ASHLAR_TRY(open(command.access));
   Outcome outcome = command.run(*this, arguments);
-  const bool is_misread_prefix = outcome.status().message().contains("is taken as a key prefix");
+  const bool is_misread_prefix = outcome.status().subcode() == StatusSubcode::kMisreadPrefix;
   if (outcome.ok() ? !*outcome || prints_without_matches(command.name)
                    : outcome.status().is(StatusCode::kNotFound) || is_misread_prefix) {
     if (is_open()) hint_why_nothing(*this, command.name, arguments);

@@ -10,7 +10,7 @@
 
 #include "base/release.h"
 #include "base/try.h"
-#include "remote/calls.h"
+#include "remote/link_backend.h"
 #include "tools/migrate/replies.h"
 
 namespace ashlar::tools::migrate {

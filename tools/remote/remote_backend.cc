@@ -3,7 +3,7 @@
 #include <map>
 
 #include "api/database_internals.h"
-#include "remote/calls.h"
+#include "remote/link_backend.h"
 
 namespace ashlar::tools::on_server {
 namespace {
@@ -42,7 +42,7 @@ Result<std::vector<bool>> insert_in_cluster(Link& link, const Batch& batch) {
 }  // namespace
 
 Result<std::shared_ptr<Link>> RemoteBackend::current_link() const {
-  const Transaction* const open = DatabaseInternals::bound(db_);
+  api::TransactionBackend* const open = DatabaseInternals::bound(db_);
   return open != nullptr ? Server::link_of(*open) : server_->lease();
 }
 
@@ -68,11 +68,10 @@ Result<uint64_t> RemoteBackend::del(const std::set<std::string>& keys) {
 Result<Explanation> RemoteBackend::explain(std::string_view prefix, std::string_view filter,
                                            const QueryOptions& options, bool as_json) {
   ASHLAR_TRY_ASSIGN(const auto link, current_link());
-  const rpc::Call call{
-      .method = rpc::Method::kExplain, .key = prefix, .value = filter, .query = &options};
+  const QueryCall call{QueryCall::Kind::kExplain, prefix, filter, &options};
   Explanation explanation;
   ASHLAR_TRY_ASSIGN((as_json ? explanation.json : explanation.text),
-                    remote::explain_as(*link, call, as_json));
+                    remote::LinkBackend(link).explain_as(call, as_json));
   return explanation;
 }
 

@@ -8,7 +8,6 @@
 
 #include "api/database_internals.h"
 #include "base/try.h"
-#include "connect/connected_database.h"
 #include "remote/paged_cursor.h"
 #include "remote/server_errors.h"
 #include "tools/backend/server_groups.h"
@@ -265,8 +264,8 @@ Status read_unless_changed(remote::Settings cluster, std::string_view prefix,
                            const std::function<Status()>& read) {
   cluster.is_for_cli = false;  // for one feed of all shards
   auto pool = std::make_shared<Server>(cluster);
-  ASHLAR_TRY_ASSIGN(const auto db,
-                    sharing::connect_through([pool] { return pool; }, cluster.url.to_string(), {}));
+  ASHLAR_TRY_ASSIGN(const auto db, DatabaseInternals::connect([pool] { return pool; },
+                                                              cluster.url.to_string(), {}));
   ASHLAR_TRY_ASSIGN(ChangeFeed feed, db->changes({.prefix = std::string(prefix)}));
   ASHLAR_TRY(read());
   const auto change = feed.next(std::chrono::milliseconds(0));

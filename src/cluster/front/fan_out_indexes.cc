@@ -216,7 +216,7 @@ Status build_on_shard(const redis::Handler& handler, Call& call) {
 }
 
 Status create_on_shard(const redis::Handler& handler, Call& call) {
-  const InnerCalls checked;  // by the coordinator, against all shards
+  call.session.has_index_checked = true;
   const ClientRoute& route = route_of(call);
   if (route.running.is_meta) return handler(call);
   ASHLAR_TRY_ASSIGN(
@@ -232,7 +232,7 @@ Status change(const ClusterView& view, Call& call) {
   if (view.context.directory.topology()->has_older_node())
     ASHLAR_TRY(check_filter_for_older_nodes(clauses.index.where));
   if (kAction == Action::kCreate)
-    ASHLAR_TRY(check_call({.index = &clauses.index}, FanOut(&view, &call).probe()));
+    ASHLAR_TRY(check_index_call(clauses.index, FanOut(&view, &call).probe()));
   ASHLAR_TRY(IndexChange(view, call, kAction, std::move(clauses.index)).run());
   call.reply.ok();
   return {};

@@ -375,7 +375,7 @@ Status UnitRunner::run_until_exact(std::span<const Member> members, std::size_t 
     if (fetcher.guesses() == 0) return status;
     for (const auto& [once, done] : muted) once->done = done;
     // Any other error, even a timeout, may be due to a wrong guess.
-    if (status.message().ends_with(redis::script_commands::kScriptKilled)) return status;
+    if (status.subject() == redis::script_commands::kScriptKill) return status;
     ASHLAR_TRY_ASSIGN(const bool has_all, fetcher.fetch_announced());
     const bool fits =
         has_all && access.fetched.recent_bytes() <= command_bytes_ / memory_divisor / 4;

@@ -63,7 +63,9 @@ bool is_uncertain(const Status& status) {
 Status aborted_exec(const Status& reason) {
   Error error = error_of(reason);
   error.aborts_exec = true;
-  return error_status(std::move(error));
+  const Status aborted = error_status(std::move(error));
+  return {aborted.code(), aborted.subcode(), std::string(aborted.message()),
+          std::string(reason.subject())};
 }
 
 std::string error_text(const Status& status) {

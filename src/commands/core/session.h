@@ -164,8 +164,9 @@ struct Session : BatchState {
   uint64_t id = 0;
   Protocol protocol = Protocol::kResp2;
   bool is_authenticated = false;
-  bool is_restricted = false;  // its user may not do everything; then it has `access`
-  bool hides_keys = false;     // its user may not read all keys
+  bool is_restricted = false;      // its user may not do everything; then it has `access`
+  bool hides_keys = false;         // its user may not read all keys
+  bool has_index_checked = false;  // a cluster's coordinator has, against all shards
   // Close the connection after the replies so far.
   bool is_closing = false;
   ReplyMode reply_mode = ReplyMode::kOn;

@@ -377,18 +377,13 @@ Result<Query> parse_query(Arguments arguments) {
 
 Status check_query(const Query& query, const MatchProbe& probe) {
   if (!query.query.after.empty()) return {};  // the first page has passed
-  using enum rpc::Method;
-  const rpc::Method method = query.kind == QueryKind::kUpdate     ? kUpdateWhere
-                             : query.kind == QueryKind::kDelete   ? kDeleteWhere
-                             : query.kind == QueryKind::kDistinct ? kDistinct
-                                                                  : kFind;
-  return check_call({.method = method,
-                     .key = query.prefix,
-                     .value = query.filter,
-                     .operand = query.operand,
-                     .grouping = &query.grouping,
-                     .query = &query.query},
-                    probe);
+  using enum QueryCall::Kind;
+  const QueryCall::Kind kind = query.kind == QueryKind::kUpdate     ? kUpdate
+                               : query.kind == QueryKind::kDelete   ? kDelete
+                               : query.kind == QueryKind::kDistinct ? kDistinct
+                                                                    : kFind;
+  return check_call(
+      {kind, query.prefix, query.filter, &query.query, query.operand, &query.grouping}, probe);
 }
 
 Status run_query(const Call& call, Query& query, const std::function<Status()>& run) {

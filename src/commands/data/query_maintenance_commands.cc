@@ -60,7 +60,9 @@ Status create_index(const CollationCheck& check_collation, const Call& call, Dat
   ASHLAR_TRY_ASSIGN(Clauses clauses, index_clauses(call));
   if (check_collation && !clauses.index.collation.empty()) ASHLAR_TRY(check_collation(call));
   const bool waits = std::exchange(clauses.index.wait, false);
-  ASHLAR_TRY(database.create_index(call.args[2], clauses.index));
+  ASHLAR_TRY(call.session.has_index_checked
+                 ? DatabaseInternals::backend(database).create_index(call.args[2], clauses.index)
+                 : database.create_index(call.args[2], clauses.index));
   return reply_when_built(call, database, waits);
 }
 

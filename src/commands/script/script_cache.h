@@ -14,7 +14,8 @@
 
 namespace ashlar::redis::script_commands {
 
-inline constexpr char kScriptKilled[] = "Script killed by user with SCRIPT KILL, and rolled back";
+// The subject of the failure of a script that was killed.
+inline constexpr char kScriptKill[] = "SCRIPT KILL";
 
 enum class Origin : unsigned char { kEval, kLoad };
 

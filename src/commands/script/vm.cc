@@ -181,7 +181,10 @@ void Vm::hook(lua_State* lua, lua_Debug* event) {
 
 bool Vm::must_stop() {
   if (budget_.killed != nullptr && budget_.killed->load(std::memory_order_relaxed)) {
-    failure_ = Status::aborted(kScriptKilled);
+    failure_ = {StatusCode::kAborted,
+                {},
+                "Script killed by user with SCRIPT KILL, and rolled back",
+                kScriptKill};
   } else if (budget_.time_ms != 0 && coarse_clock_ms() - start_ms_ > budget_.time_ms) {
     failure_ = Status::aborted("the script ran longer than " + std::to_string(budget_.time_ms) +
                                " ms and was rolled back");

@@ -1,12 +1,13 @@
-#include "connect/polling_feed.h"
+#include "api/polling_feed.h"
 
 #include <algorithm>
 #include <atomic>
 #include <utility>
 
+#include "api/checked_calls.h"
 #include "api/feed_state.h"
 
-namespace ashlar::sharing {
+namespace ashlar {
 namespace {
 
 // A request returns at the first commit. This limit is how soon an idle feed notices interrupt().
@@ -14,13 +15,11 @@ constexpr std::chrono::milliseconds kLongestFeedRequest{100};
 
 class PollingFeed final : public ChangeFeed::State {
  public:
-  PollingFeed(rpc::Delegate& database, std::string prefix, std::string token)
+  PollingFeed(api::DatabaseParts& database, std::string prefix, std::string token)
       : database_(database), prefix_(std::move(prefix)), token_(std::move(token)) {}
 
   Status fetch(std::chrono::milliseconds wait) {
-    const rpc::Call call{
-        .method = rpc::Method::kChanges, .key = prefix_, .value = token_, .number = wait.count()};
-    ASHLAR_TRY(database_.ask(call, &page_));
+    ASHLAR_TRY_ASSIGN(page_, database_.backend().commits_after(prefix_, token_, wait));
     taken_ = 0;
     if (page_.commits.empty()) token_ = page_.token;
     return {};
@@ -47,26 +46,26 @@ class PollingFeed final : public ChangeFeed::State {
   void interrupt() override { is_interrupted_ = true; }
 
  private:
-  rpc::Delegate& database_;
+  api::DatabaseParts& database_;
   const std::string prefix_;
   std::string token_;  // after what next() has returned or passed over
-  rpc::Commits page_;
+  api::Commits page_;
   std::size_t taken_ = 0;
   std::atomic<bool> is_interrupted_{false};
 };
 
 }  // namespace
 
-Result<ChangeFeed> open_polling_feed(rpc::Delegate& database, const ChangeOptions& options) {
+Result<ChangeFeed> open_polling_feed(api::DatabaseParts& database, const ChangeOptions& options) {
   std::string token = options.after;
   if (token.empty()) {
-    const rpc::Call call{
-        .method = rpc::Method::kFeedToken, .key = options.prefix, .snapshot = options.snapshot};
-    ASHLAR_TRY(database.ask(call, &token));
+    const api::ReadSource source(database, options.snapshot);
+    api::Backend& reader = options.snapshot != nullptr ? *source : database.backend();
+    ASHLAR_TRY_ASSIGN(token, reader.feed_token(options.prefix));
   }
   auto feed = std::make_unique<PollingFeed>(database, options.prefix, std::move(token));
   ASHLAR_TRY(feed->fetch({}));  // refuses a bad token at once
   return ChangeFeed(std::move(feed));
 }
 
-}  // namespace ashlar::sharing
+}  // namespace ashlar

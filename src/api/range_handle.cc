@@ -1,6 +1,8 @@
-#include "txn/range_handle.h"
+#include "api/range_handle.h"
 
+#include "api/usage.h"
 #include "base/best_effort.h"
+#include "query/resume_token.h"
 #include "txn/failed_cursor.h"
 
 namespace ashlar::range_internal {
@@ -48,6 +50,12 @@ const Status& Handle::status() const {
   return moved_to_->failure;
 }
 
+std::string Handle::token() const {
+  if (cursor_ == nullptr) return {};
+  const uint64_t shape = cursor_->sharing_.shape;
+  return shape != 0 ? with_shape(cursor_->resume_token(), shape) : cursor_->resume_token();
+}
+
 void Handle::follow(const Handle& heir) noexcept {
   best_effort([&] {
     failure_ = heir.failure_;
@@ -75,14 +83,20 @@ void Handle::release() noexcept {
   }
 }
 
-void Access::attach(Handle* range, std::shared_ptr<void> sink) {
+void Access::attach(Handle* range, std::shared_ptr<void> sink, uint64_t shape) {
   if (sink == nullptr) return;
   if (range->cursor_ == nullptr) {  // it needs no database
     range->cursor_ = new FailedCursor(std::move(range->failure_));
     sink = sink_in(sink).shared_from_this();
   }
   range->cursor_->sharing_.database = std::move(sink);
+  range->cursor_->sharing_.shape = shape;
   range->cursor_->sharing_.is_error_read = false;  // the library may have looked
+}
+
+Result<std::unique_ptr<Cursor>> Access::release(Handle&& range) {
+  if (range.cursor_ == nullptr) return std::move(range.failure_);
+  return std::unique_ptr<Cursor>(std::exchange(range.cursor_, nullptr));
 }
 
 }  // namespace ashlar::range_internal
