@@ -9,9 +9,8 @@ target_link_libraries(debian_index PRIVATE ashlar_test_flags nlohmann_json::nloh
 add_executable(quickstart quickstart.cc console.cc crash_demo.cc package_loader.cc
   query_demo.cc)
 # Only the layers that the demo uses, so that it does not wait for the rest of Ashlar::ashlar.
-add_dependencies(quickstart ashlar_api)
-target_link_libraries(quickstart PRIVATE $<TARGET_FILE:ashlar_api> ashlar_query ashlar_test_flags
-  debian_index nlohmann_json::nlohmann_json)
+target_link_libraries(quickstart PRIVATE ashlar_api ashlar_test_flags debian_index
+  nlohmann_json::nlohmann_json)
 ashlar_carry_runtime(quickstart)
 
 if(ASHLAR_TESTS)

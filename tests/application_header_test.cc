@@ -130,6 +130,11 @@ TEST_F(Documents, APageContinuesAfterItsToken) {
   EXPECT_EQ(page.to_vector().size(), 2U);
   const QueryOptions next{.sort = {descending("age")}, .after = page.resume_token()};
   EXPECT_EQ(db.find<User>("user:", {}, next).begin()->value.age, 2);
+
+  const auto first = db.find<User>("user:", "age > 0", {.sort = {"age"}, .limit = 1});
+  EXPECT_EQ(first.to_vector().size(), 1U);
+  const QueryOptions later{.sort = {"age"}, .after = first.resume_token()};
+  EXPECT_EQ(db.find<User>("user:", "age > 2", later).begin()->value.age, 3);
 }
 
 TEST_F(Documents, RowsAndTransactionsKeepTheDatabaseOpen) {

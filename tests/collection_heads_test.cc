@@ -11,6 +11,7 @@
 
 #include "api/database_internals.h"
 #include "api/engine_backend.h"
+#include "api/engine_transaction.h"
 #include "base/chunked_string.h"
 #include "base/coding.h"
 #include "care/repair.h"
@@ -195,7 +196,7 @@ TEST_F(Heads, HaveNoPlainValueInTheTransactionThatWritesThem) {
   ASSERT_OK(db_->set("head", "1"));
   const auto state = begin_stored(*db_);
   ASSERT_OK(state->set_until("head", "1", kHeadMark));
-  Transaction transaction(state);
+  Transaction transaction(std::make_shared<api::EngineTransaction>(state));
   expect_wrong_type(transaction, "head");
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "api/database_internals.h"
+#include "ashlar/immediate.h"
 #include "ashlar/retry.h"
 #include "base/try.h"
 #include "support/simulated_database.h"
@@ -50,6 +51,16 @@ class Rebase : public SimulatedDatabaseTest {
     }
   }
 };
+
+TEST_F(Rebase, AnUpdateThatWasRefusedAtFirstIsStillMadeAgain) {
+  ASSERT_OK(db_->set("post:1", R"({"likes":0,"text":")" + std::string(40'000, 'x') + "\"}"));
+  Transaction transaction = Retry(*db_).begin();
+  EXPECT_FALSE(run_immediately([&] { EXPECT_CODE(like(transaction), kBusy); }));
+  ASSERT_OK(like(transaction));
+  ASSERT_OK(db_->set("post:1", R"({"likes":10})"));
+  ASSERT_OK(transaction.commit());
+  EXPECT_EQ(*db_->get("post:1"), R"({"likes":11})");
+}
 
 TEST_F(Rebase, AnUpdateOfAnUnreadDocumentIsMadeAgain) {
   ASSERT_OK(commit_beside(like, Isolation::kSerializable));

@@ -176,6 +176,11 @@ TEST_P(SameResults, OnlyAnEngineInThisProcessAnswersImmediately) {
   EXPECT_FALSE(run_immediately([&] { EXPECT_CODE(tx.commit(), kBusy); }));
   ASSERT_OK(tx.commit());
   EXPECT_EQ(*db->get("n"), is_local ? "2" : "1");
+  ASSERT_OK(db->begin_transaction());
+  ASSERT_OK(db->set("bound", "v"));
+  EXPECT_FALSE(run_immediately([&] { EXPECT_CODE(db->commit(), kBusy); }));
+  ASSERT_OK(db->commit());
+  EXPECT_TRUE(*db->exists("bound"));
 }
 
 TEST_P(SameResults, KeysAndCounters) {

@@ -34,6 +34,7 @@ class Rows : public std::ranges::view_base {
   struct Source : range_internal::Handle {
     explicit Source(const Handle& range) : Handle(range) {}
     using Handle::cursor;
+    using Handle::token;
   };
   struct State {
     std::shared_ptr<Database> database;
@@ -113,7 +114,7 @@ class Rows : public std::ranges::view_base {
       throw Error(Status::invalid_argument("only the rows of find() have a resume token"));
     if (!state_->row && !state_->has_advanced && !empty())
       argument_internal::refuse(DocumentRange::kUnreadRows);
-    return static_cast<const Cursor*>(state_->source.cursor())->resume_token();
+    return state_->source.token();
   }
 
  private:

@@ -10,10 +10,10 @@
 #include <string_view>
 #include <vector>
 
-#include "api/usage.h"
 #include "ashlar/database.h"
 #include "base/try.h"
 #include "query/query_call.h"
+#include "txn/usage.h"
 
 namespace ashlar::api {
 

@@ -3,18 +3,9 @@
 #include "api/database_internals.h"
 #include "base/key_prefix.h"
 #include "query/result_window.h"
-#include "txn/range_check.h"
 
 namespace ashlar::api {
 namespace {
-
-KeyProbe key_probe_of(Backend& backend) {
-  return [&backend](Bytes from, Bytes to) -> Result<bool> {
-    ASHLAR_TRY_ASSIGN(const auto first, backend.range({.from = from, .to = to, .limit = 1}));
-    ASHLAR_TRY(first->status());
-    return first->valid();
-  };
-}
 
 Status check_prefix(Backend& backend, Bytes prefix) {
   return has_wildcard(prefix) ? check_pattern(prefix, key_probe_of(backend)) : Status();
@@ -72,6 +63,14 @@ Scan prefix(Backend& backend, RangeCall call) {
 Result<uint64_t> count(Backend& backend, Bytes prefix) {
   ASHLAR_TRY(check_prefix(backend, prefix));
   return backend.count_range(prefix, end_of_prefix(prefix));
+}
+
+KeyProbe key_probe_of(Backend& backend) {
+  return [&backend](Bytes from, Bytes to) -> Result<bool> {
+    ASHLAR_TRY_ASSIGN(const auto first, backend.range({.from = from, .to = to, .limit = 1}));
+    ASHLAR_TRY(first->status());
+    return first->valid();
+  };
 }
 
 MatchProbe probe_of(Backend& backend, const QueryOptions* query) {

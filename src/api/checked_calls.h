@@ -11,9 +11,10 @@
 #include "api/backend.h"
 #include "api/database_parts.h"
 #include "api/engine_backend.h"
-#include "api/range_handle.h"
 #include "db/write/commit.h"
 #include "query/call_check.h"
+#include "txn/range_check.h"
+#include "txn/range_handle.h"
 
 namespace ashlar::api {
 
@@ -49,6 +50,7 @@ Scan range(Backend& backend, const RangeCall& call);
 Scan prefix(Backend& backend, RangeCall call);
 Result<uint64_t> count(Backend& backend, Bytes prefix);
 
+KeyProbe key_probe_of(Backend& backend);
 // The probe of check_call(). It stops as `query` would, which may be null. Both must outlive it.
 MatchProbe probe_of(Backend& backend, const QueryOptions* query);
 // The groups or distinct values, in the order and the window that the options ask for.

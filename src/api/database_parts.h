@@ -37,6 +37,8 @@ class DatabaseParts {
 
   DatabaseBackend& backend() { return *process().backend; }
   ThreadTransactions& threads() { return process().threads; }
+  // See RetryPolicy.
+  const std::shared_ptr<std::atomic<int>>& rivals() { return process().rivals; }
   // Where a read without a snapshot goes: to the calling thread's transaction, if it has one.
   Backend& reader() {
     Process& own = process();
@@ -78,6 +80,7 @@ class DatabaseParts {
 
     const unsigned forks = watch_forks();
     const std::shared_ptr<DatabaseBackend> backend;
+    const std::shared_ptr<std::atomic<int>> rivals = std::make_shared<std::atomic<int>>(0);
     ThreadTransactions threads;
   };
 

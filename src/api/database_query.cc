@@ -118,6 +118,12 @@ std::shared_ptr<void> lease_of(const Transaction& transaction) {
 
 }  // namespace
 
+std::string range_internal::Handle::token() const {
+  if (cursor_ == nullptr) return {};
+  const uint64_t shape = cursor_->sharing_.shape;
+  return shape != 0 ? with_shape(cursor_->resume_token(), shape) : cursor_->resume_token();
+}
+
 // --- Database -----------------------------------------------------------------------------------
 
 DocumentRange Database::find(Text prefix, Text filter, const QueryOptions& options) const {

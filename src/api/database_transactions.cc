@@ -5,6 +5,7 @@
 #include "api/nesting.h"
 #include "api/retry_policy.h"
 #include "ashlar/retry.h"
+#include "base/immediate.h"
 #include "env/posix/posix_env.h"
 
 namespace ashlar {
@@ -14,7 +15,10 @@ std::shared_ptr<api::TransactionBackend> begin_leased(Database& database,
                                                       const TransactionOptions& options,
                                                       const api::Attempt& attempt) {
   auto begun = DatabaseInternals::parts(database).try_begin(options, attempt);
-  if (!begun.ok()) begun = {std::make_shared<api::FailedBackend>(begun.status(), true)};
+  if (!begun.ok()) {
+    begun = {std::make_shared<api::FailedBackend>(begun.status(), true)};
+    (*begun)->usage.has_immediate_uniqueness = options.immediate_uniqueness;
+  }
   (*begun)->usage.sink = std::static_pointer_cast<UsageSink>(DatabaseInternals::lease(database));
   return *std::move(begun);
 }
@@ -24,7 +28,8 @@ class Attempts {
  public:
   Attempts(Database& database, Env& env, int retries)
       : database_(database),
-        policy_(env, retries, DatabaseInternals::is_connected(database), &rivals_) {}
+        policy_(env, retries, DatabaseInternals::is_connected(database),
+                DatabaseInternals::parts(database).rivals().get()) {}
 
   Transaction begin(const TransactionOptions& options) {
     last_ = begin_leased(database_, options, policy_.begin());
@@ -42,7 +47,6 @@ class Attempts {
   }
 
  private:
-  static inline std::atomic<int> rivals_{0};
   Database& database_;
   RetryPolicy policy_;
   std::shared_ptr<api::TransactionBackend> last_;
@@ -66,18 +70,22 @@ Result<api::TransactionBackend*> require_bound(api::DatabaseParts& parts) {
 Result<Transaction> take_bound(api::DatabaseParts& parts) {
   ASHLAR_TRY(check_no_scope(parts));
   ASHLAR_TRY(require_bound(parts).status());
+  ASHLAR_TRY(immediate::check_wait());
   return parts.threads().unbind();
 }
 
 }  // namespace
 
 struct Retry::State {
+  const std::shared_ptr<void> rivals;  // it may outlive the database
   Attempts attempts;
   const TransactionOptions options;
 };
 
 Retry::Retry(Database& database, const TransactionOptions& options, int retries)
-    : state_(new State{{database, *real_env(), retries}, options}) {}
+    : state_(new State{
+          DatabaseInternals::parts(database).rivals(), {database, *real_env(), retries}, options}) {
+}
 Retry::Retry(Retry&&) noexcept = default;
 Retry& Retry::operator=(Retry&&) noexcept = default;
 Retry::~Retry() = default;

@@ -5,9 +5,9 @@
 #include "api/database_internals.h"
 #include "api/engine_backend.h"
 #include "api/engine_transaction.h"
-#include "api/range_handle.h"
 #include "query/listed_keys.h"
 #include "query/query_calls.h"
+#include "txn/range_handle.h"
 
 namespace ashlar::api {
 namespace {

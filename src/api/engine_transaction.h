@@ -8,10 +8,6 @@
 #include "api/backend.h"
 #include "txn/transaction_state.h"
 
-namespace ashlar {
-struct QueryMoment;
-}
-
 namespace ashlar::api {
 
 // Its end does not roll the state back while a cursor shares that.

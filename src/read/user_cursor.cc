@@ -243,8 +243,8 @@ uint64_t UserCursor::leap(uint64_t most, uint64_t* first_deadline_ms) {
   Result<SettledCount> counted = count_settled(
       view_, {visible_, now_ms_, clock_, shows_heads_, may_have_heads_}, entry_.key, far_bound_);
   if (!counted.ok()) {
-    finish(std::move(counted).status());
-    return 1;
+    next_leap_.emplace();  // the cause may lie outside the range, where a walk does not go
+    return 0;
   }
   if (counted->keys == 0 || counted->keys > std::min(most, left_ - 1)) {
     next_leap_ = std::move(counted->end);

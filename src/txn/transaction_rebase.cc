@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/immediate.h"
 #include "base/limits.h"
 #include "base/mutants.h"
 #include "base/try.h"
@@ -39,7 +40,8 @@ Status TransactionState::change_key(std::string_view key, const std::function<St
   changing_key_ = key;
   has_read_changing_key_ = own != nullptr;
   Status status = change();
-  if (!has_read_changing_key_) {  // a blind write conflicts with nothing
+  // A blind write conflicts with nothing, and a refused call has told its caller nothing.
+  if (!has_read_changing_key_ || (status.is(StatusCode::kBusy) && immediate::is_active())) {
     rebasable_.pop_back();
     return status;
   }

@@ -5,6 +5,8 @@
 #include <optional>
 #include <set>
 
+#include "api/checked_calls.h"
+#include "api/database_internals.h"
 #include "base/try.h"
 #include "document/json_reader.h"
 #include "tools/commands/command.h"
@@ -102,8 +104,8 @@ Outcome members(Session& session, const Arguments& arguments) {
 
 Outcome del(Session& session, const Arguments& arguments) {
   const std::set<std::string> keys(arguments.words().begin(), arguments.words().end());
-  const auto open = [&](auto from, auto to) { return session.db().range(from, to, {.limit = 1}); };
-  for (const std::string& key : keys) ASHLAR_TRY(check_outermost(open, check_deleted_pattern, key));
+  const KeyProbe probe = api::key_probe_of(DatabaseInternals::parts(session.db()).reader());
+  for (const std::string& key : keys) ASHLAR_TRY(check_deleted_pattern(key, probe));
   ASHLAR_TRY_ASSIGN(const uint64_t found, session.backend().del(keys));
   if (found == 0) hint_why_nothing(session, "del", arguments);
   session.out().result(fmt::format("{} deleted", found), fmt::format("{{\"deleted\": {}}}", found));

@@ -9,6 +9,7 @@ const { choice, failure, folder, invalid, milliseconds, onDisk, text, wholeNumbe
 const { ChangeFeed } = require("./feed");
 const { kDatabase, outsideView, scopeOf } = require("./joining");
 const { Snapshot, kHandle, requireOpen, whenOpen } = require("./level");
+const { paced } = require("./pacing");
 const { indexOptionsOf } = require("./query");
 const { Retries } = require("./retries");
 const { CONNECTION, ENTRY, OPEN, checkCallbackCount, checkCalls, checkConstructor, checkCount,
@@ -112,7 +113,7 @@ class AshlarLevel extends Store {
   async _close() {
     const handle = this[kHandle];
     this[kHandle] = 0;
-    if (handle !== 0) await native.close(handle);
+    if (handle !== 0) await paced(() => native.close(handle));
   }
 
   _snapshot(options) {

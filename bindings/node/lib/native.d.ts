@@ -146,6 +146,6 @@ export function createAttempts(database: Handle,
   ...settings: [...TransactionSettings, retries: number]): Handle;
 export function begin(source: Handle, ...settings: TransactionSettings): Answer<Handle>;
 export function end(transaction: Handle, commits: boolean): Answer<void>;
-export function judgeAttempt(attempts: Handle, isConflict: boolean): Answer<number | undefined>;
+export function judgeAttempt(attempts: Handle, isConflict: boolean): number | undefined;
 export function savepoint(transaction: Handle, name: string, onDisk?: OnDisk): Answer<void>;
 export function rollbackTo(transaction: Handle, name: string): Answer<void>;

@@ -6,7 +6,7 @@
 "use strict";
 
 const { performance } = require("node:perf_hooks");
-const { setImmediate: nextTurn } = require("node:timers/promises");
+const { scheduler } = require("node:timers/promises");
 const native = require("./native");
 
 const SLICE_MS = 1;
@@ -21,7 +21,7 @@ let held = [];
 
 async function release() {
   for (let next = 0; next < held.length;) {
-    await nextTurn();
+    await scheduler.yield(); // unlike setImmediate(), a test's fake timers leave it alone
     if (burstEnd === Infinity) native.allowImmediateCalls(true);
     sliceEnd = performance.now() + SLICE_MS;
     burstEnd = sliceEnd + BURST_MS;

@@ -29,7 +29,7 @@ class Retries {
           [outcome, hasFailed] = [error, true];
         }
         const isConflict = hasFailed && outcome?.code === "ASHLAR_CONFLICT";
-        const microseconds = await native.judgeAttempt(attempts, isConflict);
+        const microseconds = native.judgeAttempt(attempts, isConflict);
         if (microseconds === undefined) {
           if (hasFailed) throw outcome;
           return outcome;

@@ -73,7 +73,6 @@ class Transaction {
         await native.savepoint(this[kHandle], this.#name, this.#settings[2]);
       }
       const result = await runInside(scope, () => body(this));
-      if (!scope.isEndedByCaller) await scope.drain();
       // Closing the database also ends the transaction, and then the commit must fail.
       await (scope.isEndedByCaller ? this.#committing?.catch(() => {}) : this.#commitOnce());
       return result;
@@ -141,7 +140,7 @@ class Transaction {
   async #commit() {
     const scope = this[kScope];
     this.#commits = true;
-    if (scope.pending.size > 0 && !scope.failure) await scope.drain();
+    if (!scope.failure) await scope.drain();
     await (scope.ending = this.#closeOnce());
     scope.ending = undefined;
     if (scope.failure) throw scope.failure;

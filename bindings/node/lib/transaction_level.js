@@ -14,6 +14,14 @@ const METHODS =
 /** @type {WeakMap<object, TransactionLevel[]>} By database. */
 const idleLevels = new WeakMap();
 
+// abstract-level remembers a custom encoding under its name.
+function noteEncoding(level, encoding) {
+  const isCustom = typeof encoding === "object" && encoding !== level.keyEncoding() &&
+    encoding !== level.valueEncoding();
+  if (isCustom) level.isReusable = false;
+  return encoding;
+}
+
 class TransactionLevel extends Store {
   /** False once it may have hooks, listeners, sublevels, iterators or batches. */
   isReusable = true;
@@ -47,6 +55,14 @@ class TransactionLevel extends Store {
     const idle = idleLevels.getOrInsertComputed(level[kDatabase], () => []);
     if (idle.length < MAXIMUM_IDLE_LEVELS) idle.push(level);
     return true;
+  }
+
+  keyEncoding(encoding) {
+    return super.keyEncoding(noteEncoding(this, encoding));
+  }
+
+  valueEncoding(encoding) {
+    return super.valueEncoding(noteEncoding(this, encoding));
   }
 
   attachResource(resource) {

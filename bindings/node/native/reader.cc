@@ -88,6 +88,7 @@ void Reader::seek(Bounds bounds) {
 }
 
 void Reader::rewind() {
+  static_cast<void>(entries_.status());  // an unread refusal would be logged
   close();
   must_open_ = true;
 }

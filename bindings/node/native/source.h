@@ -36,7 +36,6 @@ class Refusals {
 struct Attempts {
   Retry retry;
   bool has_begun = false;
-  bool may_wait = false;  // in retry.after()
 };
 
 // One opening of a database. `database` is null before it has opened and after it has closed.

@@ -29,7 +29,7 @@ napi_value create_attempts(const Call& call) {
 // (attempts) or (database, serializable, readOnly, onDisk, ageLimit) -> handle
 napi_value begin_transaction(const Call& call) {
   const Source& from = call.source();
-  const Handle handle = call.addon.add(from);
+  const Handle handle = call.addon.add(Source{.store = from.store, .attempts = from.attempts});
   Source& source = call.addon.sources[handle];
   Attempts* const attempts = source.attempts.get();
   const bool is_retry = attempts != nullptr && std::exchange(attempts->has_begun, true);
@@ -42,7 +42,6 @@ napi_value begin_transaction(const Call& call) {
     return count_reply(handle);
   };
   const Answer answer = is_retry ? Answer() : call.try_now(source, Effect::kNone, begin);
-  if (attempts != nullptr) attempts->may_wait = !answer;
   return answer ? *answer : source.submit(kSlowQueue, std::bind_front(begin, source));
 }
 
@@ -57,7 +56,6 @@ napi_value end_transaction(const Call& call) {
     }
     if (in.needs_disk) in.transaction->require_durability(Durability::kDisk);
     require(in.transaction->commit());
-    if (in.attempts) in.attempts->may_wait = false;
     return Reply();
   };
   const bool writes = commits && source.has_written;
@@ -74,16 +72,13 @@ napi_value end_transaction(const Call& call) {
 // final, which closes the handle. The last attempt has ended.
 napi_value judge_attempt(const Call& call) {
   auto& sources = call.addon.sources;
-  if (!sources.contains(call.handle())) return nullptr;  // the database has closed
-  const Source& source = call.source();
-  const auto judge = [&sources, handle = call.handle(), attempts = source.attempts,
-                      code = call[1].boolean() ? StatusCode::kConflict : StatusCode::kOk] {
-    return Reply([&sources, handle, pause = attempts->retry.after(code)](Js js) {
-      if (!pause) sources.erase(handle);
-      return pause ? js.count(pause->count()) : js.undefined();
-    });
-  };
-  return source.attempts->may_wait ? source.submit(kSlowQueue, judge) : judge()(call.js);
+  const bool is_conflict = call[1].boolean();
+  // The next attempt reports that the database has closed.
+  if (!sources.contains(call.handle())) return is_conflict ? call.js.count(0) : nullptr;
+  const auto pause =
+      call.source().attempts->retry.after(is_conflict ? StatusCode::kConflict : StatusCode::kOk);
+  if (!pause) sources.erase(call.handle());
+  return pause ? call.js.count(pause->count()) : nullptr;
 }
 
 // (transaction, name, onDisk)

@@ -237,3 +237,60 @@ test("the caller's thread never waits for a slow disk", { skip: MODE !== "exclus
     { encoding: "utf8", env: { ...process.env, LD_PRELOAD: `${folder}.so` } });
   assert.match(child.stdout, /^\[0,"d:030007",1,40000,40\]\n(read\n)+$/, child.stderr);
 });
+
+inDatabase("a commit waits for the calls that callbacks are about to make", async (db) => {
+  for (let round = 0; round < 20; round++) {
+    const tx = await db.begin();
+    const keys = [`a${round}`, `b${round}`];
+    keys.forEach(async (key) => {
+      await tx.has(key);
+      await tx.has(`no ${key}`);
+      await tx.put(key, 1);
+    });
+    await tx.put("log", round);
+    await tx.commit();
+    assert.deepEqual(await db.getMany(keys), [1, 1]);
+  }
+});
+
+test("a write's durability does not pass to later transactions", async () => {
+  const db = await open(newFolder(), { ...SMALL, durability: "process" });
+  await db.put("k", "v", { sync: true });
+  const before = (await db.statistics()).log_syncs;
+  for (let n = 0; n < 50; n++) await db.transaction((tx) => tx.put("k", String(n)));
+  assert.ok((await db.statistics()).log_syncs - before < 25);
+  await db.close();
+});
+
+inDatabase("a custom encoding stays in its transaction", async (db) => {
+  const valueEncoding = { name: "json", format: "utf8", encode: () => "custom", decode: String };
+  await db.transaction((tx) => tx.put("a", 1, { valueEncoding }));
+  await db.transaction((tx) => tx.put("b", 2, { valueEncoding: "json" }));
+  assert.deepEqual(await db.getMany(["a", "b"], { valueEncoding: "utf8" }), ["custom", "2"]);
+});
+
+test("close() settles after the earlier calls, and ends retries", async () => {
+  const db = await open(newFolder(), { ...SMALL, durability: "process" });
+  const increment = async (tx) => tx.put("n", String(Number(await tx.get("n") ?? 0) + 1));
+  const retried = Promise.allSettled(several(200, () => db.transaction(increment)));
+  await nextTurns(3);
+  let settled = 0;
+  for (let n = 0; n < 20_000; n++) db.put(keyOf(n), "v").then(() => settled++);
+  await db.close();
+  assert.equal(settled, 20_000);
+  assert.ok((await retried).every(({ reason }) => reason?.code !== "ASHLAR_CONFLICT"));
+});
+
+test("fake timers stop no call, and refusals print nothing", () => {
+  async function write(ashlar, location, settings) {
+    const holder = await ashlar.connect(location, settings);
+    const guest = await ashlar.connect(location, settings);
+    await holder.put("k", "v");
+    console.log((await guest.transaction((tx) => tx.keys().all())).join());
+    await guest.close();
+    await holder.close();
+  }
+  const script = `require("node:test").mock.timers.enable(); ${scriptOf(write, newFolder(), SMALL)}`;
+  const child = spawnSync(process.execPath, ["--no-warnings", "-e", script], { encoding: "utf8" });
+  assert.deepEqual([child.stdout, child.stderr], ["k\n", ""]);
+});

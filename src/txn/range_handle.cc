@@ -1,9 +1,8 @@
-#include "api/range_handle.h"
+#include "txn/range_handle.h"
 
-#include "api/usage.h"
 #include "base/best_effort.h"
-#include "query/resume_token.h"
 #include "txn/failed_cursor.h"
+#include "txn/usage.h"
 
 namespace ashlar::range_internal {
 namespace {
@@ -48,12 +47,6 @@ const Status& Handle::status() const {
   if (moved_to_ == nullptr) return failure_;
   moved_to_->unread = nullptr;
   return moved_to_->failure;
-}
-
-std::string Handle::token() const {
-  if (cursor_ == nullptr) return {};
-  const uint64_t shape = cursor_->sharing_.shape;
-  return shape != 0 ? with_shape(cursor_->resume_token(), shape) : cursor_->resume_token();
 }
 
 void Handle::follow(const Handle& heir) noexcept {
