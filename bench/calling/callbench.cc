@@ -136,7 +136,7 @@ void run(std::string_view language, const std::filesystem::path& folder, const s
   std::filesystem::create_directories(folder);
   const auto ashlar = (language == "c" ? make_c_side : make_cpp_side)(folder / "ashlar", documents);
   const auto sqlite = make_sqlite_side(folder / "sqlite.db", documents);
-  std::cout << "ready" << std::endl;
+  std::cout << "ready" << '\n' << std::flush;
   std::string side;
   std::string call;
   for (int64_t times = 0, seed = 0; std::cin >> side >> call >> times >> seed;) {
@@ -146,9 +146,9 @@ void run(std::string_view language, const std::filesystem::path& folder, const s
     Side& database = side == "ashlar" ? *ashlar : *sqlite;
     const RandomIds ids(seed, documents.size());
     if (const auto result = is_missing ? std::nullopt : measure(database, call, times, ids)) {
-      std::cout << result->cpu_ns << ' ' << result->checksum << std::endl;
+      std::cout << result->cpu_ns << ' ' << result->checksum << '\n' << std::flush;
     } else {
-      std::cout << "unsupported" << std::endl;
+      std::cout << "unsupported" << '\n' << std::flush;
     }
   }
 }

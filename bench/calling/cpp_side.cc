@@ -103,7 +103,7 @@ class CppSide final : public Side {
   void open_feed() override { feed_ = checked(db_->changes({.prefix = std::string(kPrefix)})); }
   int64_t read_feed(int count) override {
     int64_t sum = 0;
-    for (int read = 0; read < count; ++read) {
+    for (int read = 0; feed_ && read < count; ++read) {
       for (const ashlar::Change& change : checked(feed_->next()).changes) sum += id_of(change.key);
     }
     return sum;

@@ -176,7 +176,7 @@ class SqliteSide final : public Side {
       const std::string column = ",\"" + name + '"';
       columns += column + kTypes[row_.back().index()] + (name == "id" ? " PRIMARY KEY" : "");
       parameters += ",?";
-      if (name != "id") changes += column + " = excluded.\"" + name + '"';
+      if (name != "id") changes.append(column).append(" = excluded.\"" + name + '"');
     }
     execute("CREATE TABLE users (" + columns.substr(1) + ")");
     execute("CREATE TABLE changes AS SELECT * FROM users");

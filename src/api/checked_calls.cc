@@ -13,7 +13,7 @@ Status check_prefix(Backend& backend, Bytes prefix) {
 
 }  // namespace
 
-Backend& ReadSource::at(DatabaseParts& parts, const Snapshot& snapshot) {
+Backend& ChosenReader::at(DatabaseParts& parts, const Snapshot& snapshot) {
   if (parts.engine != nullptr && !parts.engine->is_foreign(&snapshot))
     return own_.emplace<EngineBackend>(*parts.engine, *parts.indexes, &snapshot);
   const auto& connected = DatabaseInternals::connected(snapshot);

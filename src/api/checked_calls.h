@@ -19,9 +19,9 @@
 namespace ashlar::api {
 
 // Where a read of a Database goes. A snapshot that was asked for comes before a transaction.
-class ReadSource {
+class ChosenReader {
  public:
-  ReadSource(DatabaseParts& parts, const Snapshot* snapshot)
+  ChosenReader(DatabaseParts& parts, const Snapshot* snapshot)
       : backend_(snapshot == nullptr ? parts.reader() : at(parts, *snapshot)) {}
   Backend& operator*() const { return backend_; }
 

@@ -10,7 +10,7 @@ namespace ashlar {
 namespace {
 
 using api::Backend;
-using api::ReadSource;
+using api::ChosenReader;
 
 Status refuse_ttl(const WriteOptions& options) {
   return options.ttl.count() == 0 ? Status() : Status::invalid_argument("this call takes no ttl");
@@ -21,7 +21,7 @@ Status refuse_ttl(const WriteOptions& options) {
 // --- Reads -----------------------------------------------------------------------------------
 
 Status Database::get(Text key, std::string* value, const ReadOptions& options) const {
-  return api::on_key<&Backend::get>(*ReadSource(*parts_, options.snapshot), key, value);
+  return api::on_key<&Backend::get>(*ChosenReader(*parts_, options.snapshot), key, value);
 }
 
 Result<std::string> Database::get(Text key, const ReadOptions& options) const {
@@ -31,12 +31,12 @@ Result<std::string> Database::get(Text key, const ReadOptions& options) const {
 }
 
 Result<PinnedValue> Database::get_pinned(Text key, const ReadOptions& options) const {
-  return api::on_key<&Backend::get_pinned>(*ReadSource(*parts_, options.snapshot), key,
+  return api::on_key<&Backend::get_pinned>(*ChosenReader(*parts_, options.snapshot), key,
                                            leases_.data());
 }
 
 Status Database::get_many(const Keys& keys, api::Values* values, const ReadOptions& options) const {
-  return api::get_many(*ReadSource(*parts_, options.snapshot), keys.views(), false, values);
+  return api::get_many(*ChosenReader(*parts_, options.snapshot), keys.views(), false, values);
 }
 
 Result<api::Values> Database::get_many(const Keys& keys, const ReadOptions& options) const {
@@ -53,45 +53,45 @@ Result<api::Values> get_each(const Database& database, const argument_internal::
 }
 
 Result<bool> Database::exists(Text key, const ReadOptions& options) const {
-  return api::on_key<&Backend::exists>(*ReadSource(*parts_, options.snapshot), key);
+  return api::on_key<&Backend::exists>(*ChosenReader(*parts_, options.snapshot), key);
 }
 
 Result<CollectionValue> Database::get_collection(Text key, const ReadOptions& options) const {
-  return api::on_key<&Backend::get_collection>(*ReadSource(*parts_, options.snapshot), key);
+  return api::on_key<&Backend::get_collection>(*ChosenReader(*parts_, options.snapshot), key);
 }
 
 Result<api::TimeLeft> Database::ttl(Text key, const ReadOptions& options) const {
-  return api::on_key<&Backend::ttl>(*ReadSource(*parts_, options.snapshot), key);
+  return api::on_key<&Backend::ttl>(*ChosenReader(*parts_, options.snapshot), key);
 }
 
 Result<api::Deadline> Database::expires_at_ms(Text key, const ReadOptions& options) const {
-  return api::on_key<&Backend::expires_at_ms>(*ReadSource(*parts_, options.snapshot), key);
+  return api::on_key<&Backend::expires_at_ms>(*ChosenReader(*parts_, options.snapshot), key);
 }
 
 EntryRange Database::range(Text from, Text to, const RangeOptions& options) const {
   const api::RangeCall call{from, to, options.reverse, options.limit};
-  return api::hand_out<EntryRange>(api::range(*ReadSource(*parts_, options.snapshot), call),
+  return api::hand_out<EntryRange>(api::range(*ChosenReader(*parts_, options.snapshot), call),
                                    DatabaseInternals::lease(*this));
 }
 
 EntryRange Database::prefix(Text prefix, const RangeOptions& options) const {
   const api::RangeCall call{prefix, {}, options.reverse, options.limit};
-  return api::hand_out<EntryRange>(api::prefix(*ReadSource(*parts_, options.snapshot), call),
+  return api::hand_out<EntryRange>(api::prefix(*ChosenReader(*parts_, options.snapshot), call),
                                    DatabaseInternals::lease(*this));
 }
 
 KeyRange Database::keys(Text prefix, const RangeOptions& options) const {
   const api::RangeCall call{prefix, {}, options.reverse, options.limit, true};
-  return api::hand_out<KeyRange>(api::prefix(*ReadSource(*parts_, options.snapshot), call),
+  return api::hand_out<KeyRange>(api::prefix(*ChosenReader(*parts_, options.snapshot), call),
                                  DatabaseInternals::lease(*this));
 }
 
 Result<uint64_t> Database::count(Text prefix, const ReadOptions& options) const {
-  return api::count(*ReadSource(*parts_, options.snapshot), prefix);
+  return api::count(*ChosenReader(*parts_, options.snapshot), prefix);
 }
 
 Result<uint64_t> Database::count_range(Text from, Text to, const ReadOptions& options) const {
-  return (*ReadSource(*parts_, options.snapshot)).count_range(from, to);
+  return (*ChosenReader(*parts_, options.snapshot)).count_range(from, to);
 }
 
 // --- Writes ----------------------------------------------------------------------------------

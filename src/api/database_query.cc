@@ -11,7 +11,7 @@ namespace ashlar {
 namespace {
 
 using api::Backend;
-using api::ReadSource;
+using api::ChosenReader;
 using enum QueryCall::Kind;
 
 // Returns the token as the engine takes it for this very query, or nothing if it is that already.
@@ -82,7 +82,9 @@ Result<std::vector<ValueCount>> count_each(Backend& backend, api::Bytes prefix, 
 Result<api::Changed> change_matches(Backend& backend, const QueryCall& call) {
   if (call.options->snapshot != nullptr)
     return Status::invalid_argument("documents are changed as they are now, not as of a snapshot");
-  return run_checked<&Backend::change_where>(backend, call);
+  Result<api::Changed> changed = run_checked<&Backend::change_where>(backend, call);
+  if (changed.ok() || dynamic_cast<api::TransactionBackend*>(&backend) != nullptr) return changed;
+  return advise_batches(call.filter, changed.status());
 }
 
 Result<uint64_t> change_all(Backend& backend, const QueryCall& call) {
@@ -127,35 +129,35 @@ std::string range_internal::Handle::token() const {
 // --- Database -----------------------------------------------------------------------------------
 
 DocumentRange Database::find(Text prefix, Text filter, const QueryOptions& options) const {
-  return find_all(*ReadSource(*parts_, options.snapshot), {kFind, prefix, filter, &options},
+  return find_all(*ChosenReader(*parts_, options.snapshot), {kFind, prefix, filter, &options},
                   DatabaseInternals::lease(*this));
 }
 
 Result<Document> Database::find_one(Text prefix, Text filter, const QueryOptions& options) const {
-  return find_first(*ReadSource(*parts_, options.snapshot), prefix, filter, options);
+  return find_first(*ChosenReader(*parts_, options.snapshot), prefix, filter, options);
 }
 
 Result<uint64_t> Database::count_where(Text prefix, Text filter,
                                        const QueryOptions& options) const {
-  return run_checked<&Backend::count_where>(*ReadSource(*parts_, options.snapshot),
+  return run_checked<&Backend::count_where>(*ChosenReader(*parts_, options.snapshot),
                                             {kCount, prefix, filter, &options});
 }
 
 Result<std::vector<ValueCount>> Database::count_by(Text prefix, Text field, Text filter,
                                                    const QueryOptions& options) const {
-  return count_each(*ReadSource(*parts_, options.snapshot), prefix, field, filter, options);
+  return count_each(*ChosenReader(*parts_, options.snapshot), prefix, field, filter, options);
 }
 
 JsonRange Database::distinct(Text prefix, Text field, Text filter,
                              const QueryOptions& options) const {
-  return find_results(*ReadSource(*parts_, options.snapshot),
+  return find_results(*ChosenReader(*parts_, options.snapshot),
                       {kDistinct, prefix, filter, &options, field},
                       DatabaseInternals::lease(*this));
 }
 
 JsonRange Database::group(Text prefix, const Grouping& grouping, Text filter,
                           const QueryOptions& options) const {
-  return find_results(*ReadSource(*parts_, options.snapshot),
+  return find_results(*ChosenReader(*parts_, options.snapshot),
                       {kGroup, prefix, filter, &options, {}, &grouping},
                       DatabaseInternals::lease(*this));
 }
@@ -175,7 +177,7 @@ Result<uint64_t> Database::delete_where(Text prefix, Text filter, const QueryOpt
 }
 
 Result<Explanation> Database::explain(Text prefix, Text filter, const QueryOptions& options) const {
-  return run_checked<&Backend::explain>(*ReadSource(*parts_, options.snapshot),
+  return run_checked<&Backend::explain>(*ChosenReader(*parts_, options.snapshot),
                                         {kExplain, prefix, filter, &options});
 }
 

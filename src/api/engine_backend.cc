@@ -167,7 +167,7 @@ Status EngineBackend::del(Bytes key, const WriteOptions& options) {
 Status EngineBackend::write(const Batch& batch, const WriteOptions& options) {
   const PlainBatch plain(batch, options.ttl);
   bool done = true;
-  const Status status = write_path().run_with_entries(
+  Status status = write_path().run_with_entries(
       [&](const IndexSet& set) { return plain.is_covered_by(set); },
       [&](uint64_t rules) { return plain.write(engine_, rules, options.durability); },
       [&](const IndexSet& set) -> Status {

@@ -5,7 +5,6 @@
 #include "api/database_internals.h"
 #include "api/engine_backend.h"
 #include "api/engine_transaction.h"
-#include "query/listed_keys.h"
 #include "query/query_calls.h"
 #include "txn/range_handle.h"
 
@@ -53,9 +52,9 @@ Result<Changed> EngineBackend::change_where(const QueryCall& call) {
     const uint64_t begun_ns = engine_.env().monotonic_ns();
     const auto transaction = new_transaction({.owner = owner});
     Result<Changed> changed = transaction->ignoring_expiry().change_where(call);
-    const Status status = changed.ok() ? transaction->commit(false) : changed.status();
+    Status status = changed.ok() ? transaction->commit(false) : changed.status();
     if (status.ok()) return changed;
-    if (!status.is(StatusCode::kConflict)) return advise_batches(call.filter, status);
+    if (!status.is(StatusCode::kConflict)) return status;
     ASHLAR_TRY(back_off.check_query_retry(begun_ns));
   }
 }

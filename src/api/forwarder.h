@@ -94,7 +94,8 @@ class Forwarder : public Interface {
       std::optional<Outcome> outcome;
       const auto keep = [&](Target& target) { return outcome.emplace(run(target)).status(); };
       ASHLAR_TRY(via(write, std::cref(keep)));
-      return std::move(outcome).value();
+      // NOLINTNEXTLINE(bugprone-unchecked-optional-access): via() has called it
+      return *std::move(outcome);
     }
   }
   auto read(const auto& call, const auto&... arguments) {

@@ -59,7 +59,7 @@ class PollingFeed final : public ChangeFeed::State {
 Result<ChangeFeed> open_polling_feed(api::DatabaseParts& database, const ChangeOptions& options) {
   std::string token = options.after;
   if (token.empty()) {
-    const api::ReadSource source(database, options.snapshot);
+    const api::ChosenReader source(database, options.snapshot);
     api::Backend& reader = options.snapshot != nullptr ? *source : database.backend();
     ASHLAR_TRY_ASSIGN(token, reader.feed_token(options.prefix));
   }

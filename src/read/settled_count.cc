@@ -74,7 +74,7 @@ Result<bool> count_newer(const ReadView& view, const CountedEntries& wanted, con
   const auto are_few = [&](const EntryView&) -> Result<bool> {
     return ++keys <= count->keys / kVisitsPerLookup;
   };
-  const Result<bool> has_few = visit_newest(newer, wanted.visible, from, count->end, are_few);
+  Result<bool> has_few = visit_newest(newer, wanted.visible, from, count->end, are_few);
   if (!has_few.value_or(false) || keys == 0) return has_few;
   return visit_newest(
       newer, wanted.visible, from, count->end, [&](const EntryView& entry) -> Result<bool> {

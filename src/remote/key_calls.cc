@@ -84,6 +84,7 @@ Result<std::vector<Reply>> request_values(Link& link, const std::vector<Bytes>& 
     }
   }
   std::vector<Request> gets;
+  gets.reserve(keys.size());
   for (const std::string_view key : keys) gets.push_back(key_read({"GET", std::string(key)}));
   return is_loose ? link.exchange(std::move(gets)) : read_together(link, std::move(gets));
 }

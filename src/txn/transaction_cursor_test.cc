@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "api/database_internals.h"
 #include "env/sim/sim_random.h"
 #include "txn/txn_test_support.h"
 
@@ -71,7 +72,10 @@ class TransactionCursorTest : public TransactionTest {
   void read_range(Transaction& tx, Map* map, bool writes) {
     CursorBounds bounds{bound(), bound(), random_.below(2) == 0,
                         random_.below(3) == 0 ? random_.below(4) : UINT64_MAX};
-    EntryRange range = tx.range(bounds.from, bounds.to, bounds.reverse, bounds.limit);
+    // Transaction::range() would refuse some of these bounds as a mistake.
+    const EntryRange range(DatabaseInternals::backend(tx)
+                               .range({bounds.from, bounds.to, bounds.reverse, bounds.limit})
+                               .value());
     std::string last;
     uint64_t shown = 0;
     const Map::value_type* expected = bounds.limit == 0 ? nullptr : next_of(*map, bounds, nullptr);

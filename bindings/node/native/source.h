@@ -20,7 +20,7 @@ namespace ashlar::node {
 // as from a server, more and more calls go to a thread without being tried.
 class Refusals {
  public:
-  bool skips_call() { return calls_to_skip_ > 0 && calls_to_skip_-- > 0; }
+  bool skips_call() { return std::exchange(calls_to_skip_, std::max(calls_to_skip_ - 1, 0)) > 0; }
   void note(bool was_refused) {
     constexpr int kMaximumSkippedCalls = 64;
     in_a_row_ = was_refused ? std::min(in_a_row_ + 1, kMaximumSkippedCalls) : 0;

@@ -204,7 +204,7 @@ test("timers run beside loops of reads", { skip: MODE !== "exclusive" || SLOW_HO
     () => repeat(10_000, () => db.transaction(() => {})),
     () => repeat(5000, (key) => db.keys({ gte: key, limit: 2 }).all()),
     () => repeat(3000, () => db.countWhere("", "n >").catch(() => {})),
-    () => repeat(3, () => Promise.all(several(100, () => db.count("d:")))),
+    () => repeat(3, () => Promise.all(several(100, () => db.countWhere("d:", "n < 0")))),
     () => repeat(5, () => Array.fromAsync(db.iterator())),
   ]) {
     assertPunctual(await delaysBeside(work, threadMs), work);

@@ -1,6 +1,6 @@
 // For LD_PRELOAD: nothing is in the page cache, and each read of a test's file by the main thread
 // that would wait prints a line.
-#define _GNU_SOURCE
+#define _GNU_SOURCE  // NOLINT(bugprone-reserved-identifier)
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

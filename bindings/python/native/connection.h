@@ -206,10 +206,12 @@ class Call {
     if (scope.transaction && scope.transaction->calls_ > 0) refuse_immediate();
     std::optional<decltype(work())> result;
     bool counts = run_immediately([&] { result.emplace(work()); });
+    // NOLINTBEGIN(bugprone-unchecked-optional-access): the work has run
     // Work that reports no status must be harmless to repeat.
     if constexpr (requires { result->ok(); }) counts |= result->ok();
     if (!counts) refuse_immediate();
     return *std::move(result);
+    // NOLINTEND(bugprone-unchecked-optional-access)
   }
 
   explicit Call(const Scope& scope) : scope_(scope) {}
