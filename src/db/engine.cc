@@ -87,8 +87,10 @@ Status Engine::set(std::string_view key, std::string_view value, const WriteOpti
 
 Result<uint64_t> Engine::expiry_of(std::chrono::milliseconds ttl) const {
   if (ttl.count() == 0) return uint64_t{0};
-  if (clock_keeper_.must_rewind()) ASHLAR_TRY(immediate::check_wait());
-  clock_keeper_.rewind_if_ahead();
+  if (clock_keeper_.must_rewind()) {
+    ASHLAR_TRY(immediate::check_wait());
+    clock_keeper_.rewind_if_ahead();
+  }
   const uint64_t now_ms = context_.clock.now_ms();
   ASHLAR_TRY(check_ttl(ttl, now_ms));
   return now_ms + static_cast<uint64_t>(ttl.count());

@@ -35,8 +35,10 @@ Status replay_batch(const Batch& batch, std::chrono::milliseconds default_ttl, c
                         engine.expiry_of(write.ttl.count() == 0 ? default_ttl : write.ttl));
       return receiver->set_until(write.key, write.value, expires_at_ms);
     }
-    if (engine.clock_keeper().must_rewind()) ASHLAR_TRY(immediate::check_wait());
-    engine.clock_keeper().rewind_if_ahead();
+    if (engine.clock_keeper().must_rewind()) {
+      ASHLAR_TRY(immediate::check_wait());
+      engine.clock_keeper().rewind_if_ahead();
+    }
     const uint64_t now_ms = engine.now_ms();
     if (*write.expires_at_ms <= now_ms) return receiver->del(write.key);
     return receiver->set_until(write.key, write.value,
