@@ -212,5 +212,23 @@ TEST_F(CompactedCounts, ConflictWithAWriteAmongTheKeysThatTheyLeapOver) {
   }
 }
 
+TEST_F(CompactedCounts, SucceedWhereAScanAvoidsTheDamage) {
+  db_.reset();
+  for (const std::string& path : sim_.files_below("/db")) {
+    if (path.ends_with(".table")) ASSERT_OK(sim_.flip_bit(path, 50'000));
+  }
+  db_ = Database::open("/db", {.env = &sim_}).value();
+  int sound = 0, damaged = 0;
+  for (uint64_t first = 0; first < kKeys; first += 250) {
+    const EntryRange range = db_->range(key(first), key(first + 500));
+    const auto rows = static_cast<uint64_t>(std::ranges::distance(range));
+    ++(range.status().ok() ? sound : damaged);
+    if (!range.status().ok()) continue;
+    EXPECT_EQ(db_->count_range(key(first), key(first + 500)).value_or(0), rows) << first;
+  }
+  EXPECT_GT(sound, 0);
+  EXPECT_GT(damaged, 0);
+}
+
 }  // namespace
 }  // namespace ashlar::counts_test

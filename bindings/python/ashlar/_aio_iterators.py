@@ -185,7 +185,7 @@ class Cursor(Wrapper, AsyncIterator[T]):
             if (has_rows := bool(buffer.rows or buffer.undecoded)) or has_ended:
                 return has_rows
             if error is not None:
-                buffer.error = None
+                buffer.error = error if isinstance(error, ClosedError) else None
                 raise error
             await self._fetch(min(count or self._page_rows, MAXIMUM_PAGE_ROWS))
             if self._reads_ahead:

@@ -226,11 +226,12 @@ Ref begin_transaction(PyObject* self, PyObject* arguments) {
 Ref pause_before_retry(PyObject* self, PyObject* error) {
   const Handle& handle = handle_of(self);
   OpenTransaction& attempt = transaction_of(handle);
-  if (attempt.is_inherited() || !attempt.retry) return Ref::none();
+  if (attempt.is_inherited()) return Ref::none();
   // The next attempt reports that the database has closed.
   if (!attempt.connection().is_open())
     return error != Py_None && is_error(error, "ConflictError") ? Ref(PyFloat_FromDouble(0))
                                                                 : Ref::none();
+  if (!attempt.retry) return Ref::none();
   const Scope scope{attempt.connection(), handle.transaction, &handle};
   if (scope.is_immediate() && !attempt.ends_without_wait) refuse_immediate();
   const StatusCode outcome = error == Py_None                   ? StatusCode::kOk

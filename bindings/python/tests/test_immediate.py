@@ -381,3 +381,14 @@ def test_the_loop_never_waits_for_the_disk(tmp_path):
     """
     output = run(*python_command(script, tmp_path / "db"), env=SlowDisk(tmp_path).env)
     assert output == "(2000, 'd:00007', 30, 3000, 3000) " * 2 + "True\n"
+
+
+@in_loop
+async def test_a_cursor_does_not_end_silently_after_its_database_has_closed():
+    db = await aio.memory()
+    await db.update(ENTRIES)
+    cursor = db.items()
+    await db.close()
+    for _ in range(2):
+        with pytest.raises(ashlar.ClosedError):
+            await anext(cursor)

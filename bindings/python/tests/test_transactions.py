@@ -148,3 +148,16 @@ def test_a_snapshot_keeps_its_point_in_time(users):
         assert snapshot.count_where("user:", "age > 18") == 2
     with pytest.raises(ashlar.InvalidArgumentError):
         snapshot.get("user:2")
+
+
+def test_a_close_between_attempts_is_not_reported_as_a_conflict(db):
+    def conflict_and_close(tx):
+        tx["a"] = tx.get("b", 0)
+        db.outside()["b"] = 1
+        try:
+            tx.commit()
+        finally:
+            db.close()
+
+    with pytest.raises(ashlar.ClosedError):
+        db.transact(conflict_and_close)
