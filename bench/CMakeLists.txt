@@ -68,6 +68,12 @@ if(KV_sqlite_INC AND KV_sqlite_LIB)
   # callbench: the C++ and C runner of bench/calls.
   add_executable(callbench calling/callbench.cc calling/cpp_side.cc calling/c_side.cc
     calling/sqlite_side.cc)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")  # it does not link without reflection
+    target_sources(callbench PRIVATE calling/struct_side.cc)
+    target_link_libraries(callbench PRIVATE ashlar_reflection)
+  else()
+    set_target_properties(callbench PROPERTIES EXCLUDE_FROM_ALL TRUE)
+  endif()
   target_compile_options(callbench PRIVATE -Wall -Wextra)
   target_link_libraries(callbench PRIVATE ashlar ashlar_dep_nlohmann_json ${KV_sqlite_LIB})
 

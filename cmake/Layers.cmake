@@ -141,6 +141,12 @@ function(ashlar_library)
   target_sources(ashlar PUBLIC FILE_SET HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR}/include
     FILES ${public_headers})
   target_compile_features(ashlar PUBLIC cxx_std_23)
+  # Linked beside either library, it lets a program store plain structs.
+  add_library(ashlar_reflection INTERFACE)
+  add_library(Ashlar::reflection ALIAS ashlar_reflection)
+  set_target_properties(ashlar_reflection PROPERTIES EXPORT_NAME reflection)
+  target_compile_features(ashlar_reflection INTERFACE cxx_std_26)
+  target_compile_options(ashlar_reflection INTERFACE $<$<COMPILE_LANGUAGE:CXX>:-freflection>)
   set_target_properties(ashlar PROPERTIES LINKER_LANGUAGE CXX)
   foreach(library IN LISTS ASHLAR_SYSTEM_LIBRARIES)
     target_link_libraries(ashlar PUBLIC $<BUILD_INTERFACE:${library}>)

@@ -20,8 +20,11 @@ if(ASHLAR_TESTS)
   add_test(NAME debian_index COMMAND debian_index_test)
 
   # For bindings/python/tests/test_blog.py.
-  add_executable(blog_runner blog/runner.cc)
-  target_link_libraries(blog_runner PRIVATE ashlar ashlar_test_flags nlohmann_json::nlohmann_json)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    add_executable(blog_runner blog/runner.cc)
+    target_link_libraries(blog_runner PRIVATE ashlar ashlar_reflection ashlar_test_flags
+      nlohmann_json::nlohmann_json)
+  endif()
 
   add_test(NAME quickstart COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/quickstart_test
     $<TARGET_FILE:quickstart> ${CMAKE_CURRENT_BINARY_DIR}/quickstart-test)

@@ -10,16 +10,28 @@
 #include <sstream>
 #include <thread>
 #include <unordered_map>
+#include <unordered_set>
 
 #include "ashlar/ashlar.h"
+#include "support/document_errors.h"
 #include "support/temporary_folder.h"
+
+// A program may specialise this after the header.
+template <typename T>
+struct nlohmann::adl_serializer<std::optional<T>> {
+  static void to_json(json& tree, const std::optional<T>& value) {
+    tree = value ? json(*value) : json();
+  }
+  static void from_json(const json& tree, std::optional<T>& value) {
+    value = tree.is_null() ? std::nullopt : std::optional(tree.get<T>());
+  }
+};
 
 namespace ashlar::application_header_test {
 namespace {
 
 using namespace std::chrono_literals;
 using testing::ElementsAre;
-using testing::HasSubstr;
 
 struct User {
   std::string name;
@@ -38,18 +50,6 @@ struct Order {
   Time at;
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Order, items, at)
-
-// The text of the Error that `call` throws.
-std::string error_of(const auto& call) {
-  try {
-    call();
-  } catch (const Error& error) {
-    EXPECT_EQ(error.status().to_string(), error.what());
-    return error.what();
-  }
-  return "no error";
-}
-#define EXPECT_ERROR(call, text) EXPECT_THAT(error_of([&] { call; }), HasSubstr(text))
 
 class Documents : public testing::Test {
  protected:
@@ -312,7 +312,7 @@ TEST_F(Documents, BytesThatAreNotJsonAreAnErrorWithTheirOffset) {
   EXPECT_ERROR(db.get("k"), "k: not JSON at offset 4");
   EXPECT_FALSE(db.compare_and_set("k", 1, 2));
   or_throw(db.database().set("k", std::string_view("1\0x", 3)));
-  EXPECT_ERROR(db.get("k"), "k: not JSON at offset 1");
+  EXPECT_ERROR(db.get("k"), "k: not JSON at offset 0");
 }
 
 TEST_F(Documents, ANumberThatJsonLacksIsRefused) {
@@ -373,6 +373,149 @@ TEST_F(Documents, ANumberThatFitsIsNoError) {
   for (int key = 0; key < 100; ++key) reordered[256 * key] = key;
   db.set("k", reordered);
   EXPECT_EQ(db.get<decltype(reordered)>("k"), reordered);
+}
+
+TEST_F(Documents, ANameTwiceInBracesIsAnError) {
+  add_users(8);
+  EXPECT_ERROR(db.delete_where("", {{"age", {{"$gte", 2}}}, {"age", {{"$lt", 4}}}}), "second time");
+  EXPECT_ERROR(db.patch(make_key("user", 1), {{"$inc", {{"age", 1}}}, {"$inc", {{"n", 1}}}}),
+               "second time");
+  EXPECT_ERROR(db.set("k", {{"a", {{"b", 1}, {"b", 2}}}}), "second time");
+  EXPECT_EQ(db.count(), 8U);
+}
+
+TEST_F(Documents, EmptyBracesAreAnObject) {
+  db.set("k", {{"tags", {1, 2}}});
+  db.patch("k", {{"tags", {}}});
+  EXPECT_EQ(db.database().get("k").value(), R"({"tags":{}})");
+}
+
+enum class Role : unsigned char { kAdmin, kUser, kGuest };
+NLOHMANN_JSON_SERIALIZE_ENUM(Role, {{Role::kAdmin, "admin"}, {Role::kUser, "user"}})
+
+struct Account {
+  Role role{};
+  std::set<Role> former;
+  double balance = 0;
+  std::optional<std::string> note;
+  std::unordered_set<std::string> labels;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Account, role, former, balance, note, labels)
+
+class Badge {
+  Role role_{};
+  NLOHMANN_DEFINE_TYPE_INTRUSIVE_WITH_DEFAULT(Badge, role_)
+};
+
+TEST_F(Documents, AnEnumeratorThatItsMacroLacksIsAnError) {
+  for (const Json& role : Json{"guest", 2, nullptr}) {
+    db.set("k", {{"role", role}});
+    EXPECT_ERROR(db.get<Account>("k"), "$.role ");
+    EXPECT_ERROR(db.get_path<Role>("k", "role"), "does not fit");
+  }
+  db.set("k", {{"role_", "guest"}, {"former", Json::array({"user", "guest"})}});
+  EXPECT_ERROR(db.get<Badge>("k"), "$.role_");
+  EXPECT_ERROR(db.get<Account>("k"), "$.former[1]");
+  db.set("k", {{"role", Role::kAdmin}, {"former", Json::array({"user", "admin"})}});
+  EXPECT_EQ(db.get<Account>("k").value_or(Account{}).former.size(), 2U);
+  EXPECT_ERROR(db.delete_where("", {{"role", Role::kGuest}}), "not listed");
+  EXPECT_ERROR(db.set("k", Account{Role::kGuest, {}, 0, {}, {}}), "not listed");
+}
+
+TEST_F(Documents, ANumberIsNeverRounded) {
+  for (const char* number :
+       {"9007199254740993", "123456789012345678901234567891", "0.123456789012345678901234567891"}) {
+    or_throw(
+        db.database().set("k", std::string(R"({"name":"A","age":1,"balance":)") + number + "}"));
+    EXPECT_ERROR(db.get<Account>("k"), "$.balance");
+    EXPECT_ERROR(db.get_path<double>("k", "balance"), "does not fit");
+    db.modify<User>("k", [](User& user) { ++user.age; });
+    EXPECT_THAT(db.database().get("k").value(), testing::EndsWith(std::string(number) + "}"));
+  }
+  EXPECT_ERROR(db.get("k"), "$.balance");
+  for (const char* number :
+       {"9007199254740992", "0.30000000000000004", "1e300", "0.100000000000000005551"}) {
+    or_throw(db.database().set("k", std::string(R"({"balance":)") + number + "}"));
+    EXPECT_EQ(db.get<Account>("k").value_or(Account{}).balance, std::stod(number));
+  }
+}
+
+TEST_F(Documents, AMacrosStructKeepsUnknownMembersAndComparesSets) {
+  Account account;
+  for (int label = 0; label < 50; ++label) account.labels.insert(std::to_string(label));
+  db.set("k", account);
+  db.patch("k", {{"newer", 1}});
+  account.labels.rehash(1000);
+  Account richer = account;
+  richer.balance = 5;
+  EXPECT_FALSE(db.compare_and_set("k", richer, richer));
+  EXPECT_TRUE(db.compare_and_set("k", account, richer));
+  db.transact([](Tx& tx) { tx.set("k", tx.get<Account>("k").value_or(Account{})); });
+  EXPECT_EQ(db.get_path("k", "balance"), 5);
+  EXPECT_EQ(db.get_path("k", "newer"), 1);
+}
+
+// It reads "title" from before a renaming, and so prefers a member that it does not write.
+struct Renamed {
+  friend void to_json(nlohmann::json& json, const Renamed& value) { json["name"] = value.name; }
+  friend void from_json(const nlohmann::json& json, Renamed& value) {
+    value.name = json.value("title", json.value("name", ""));
+  }
+  std::string name;
+};
+
+TEST_F(Documents, AMemberThatAConversionReadsIsNotUnknown) {
+  db.set("k", {{"title", "old"}, {"newer", 1}});
+  db.modify<Renamed>("k", [](Renamed& value) { value.name = "new"; });
+  EXPECT_EQ(db.database().get("k").value(), R"({"newer":1,"name":"new"})");
+}
+
+struct Boxed {
+  int number = 0;
+};
+void to_json(nlohmann::json& json, const std::shared_ptr<Boxed>& box) {
+  json["box"] = box->number;
+}
+
+TEST_F(Documents, APointerMayHaveItsOwnConversion) {
+  db.set("k", std::make_shared<Boxed>(3));
+  EXPECT_EQ(db.get_path("k", "box"), 3);
+}
+
+TEST_F(Documents, CompareAndSetTakesWhatGetHasReturned) {
+  const auto swaps = [&]<typename T>(std::string_view stored, const T& desired) {
+    or_throw(db.database().set("k", stored));
+    return db.compare_and_set("k", db.get<T>("k"), desired);
+  };
+  EXPECT_TRUE(swaps(R"("2026-05-04T07:00:00Z")", Time()));
+  EXPECT_TRUE(swaps("[3, 1]", std::set<int>()));
+  EXPECT_TRUE(swaps("0.1", 1.0F));
+}
+
+struct Code {
+  char text[16] = "abc";
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Code, text)
+
+TEST_F(Documents, AMemberThatCouldNotBeReadIsRefused) {
+  EXPECT_ERROR(db.set("k", Code()), "char[N]");
+  db.set("k", {{"items", {{{"count", 1}, {"weight", 1}}, {{"count", "2"}, {"weight", 1}}}},
+               {"at", Time()}});
+  EXPECT_ERROR(db.get<Order>("k"), "k: the string at $.items[1].count");
+  EXPECT_ERROR(db.get<Order>("k"), "must be number");
+}
+
+TEST_F(Documents, AWideDocumentTakesLinearTimeAndADeepOneIsAnError) {
+  std::string text = R"({"name":"A","age":1)";
+  for (int member = 0; member < 200'000; ++member) text += ",\"m" + std::to_string(member) + "\":0";
+  or_throw(db.database().set("k", text + "}"));
+  const std::clock_t start = std::clock();
+  EXPECT_EQ(db.get("k").value_or(Json()).size(), 200'002U);
+  EXPECT_LT(std::clock() - start, 20 * CLOCKS_PER_SEC);
+  text = R"({"name":"A","age":1,"deep":)" + std::string(100'000, '[') + std::string(100'000, ']');
+  or_throw(db.database().set("k", text + "}"));
+  EXPECT_ERROR(db.get<User>("k"), "nested deeper");
+  EXPECT_ERROR(db.get("k"), "nested deeper");
 }
 
 TEST_F(Documents, TimesAreStoredInTheCommonForm) {

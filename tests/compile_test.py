@@ -100,6 +100,7 @@ ARGUMENTS = {
     "batch": ["batch", '"a"', "1"],
     "body": ["[](Tx&) {}"],
     "action": ["[] {}"],
+    "change": ["[](Json&) {}"],
     "write": ["{.ttl = 1s}", "60", "1s", "{.ttl = 60}", "{.expires = 1s}", "{.durability = 1}"],
     "patch": ["{.upsert = true}", "true", "{1}", "{.upsert = number}", "{.ttl = 60}"],
     "scan": ["{.limit = 2}", "2", "true", "{1}", "{number}", "{.reverse = 1}", "{.limit = -1}",
@@ -135,7 +136,7 @@ CALLS = [
     "db.del_range(text text write)", "db.write(batch write)", "db.increment(text amount write)",
     "db.compare_and_set(text json json write)", "db.patch(text json patch)",
     "db.expire(text when write)", "db.transact(body transaction)", "db.begin(transaction)",
-    "db.outside(action)",
+    "db.outside(action)", "db.modify(text change write)",
     "db.begin_transaction(transaction)", "db.changes(feed)", "db.create_index(text index json)",
     "db.update_where_in_batches(text json json job)", "db.delete_where_in_batches(text json job)",
     "moment.changes(text)", "batch.del(text)", "ashlar::open(text open)",
@@ -214,7 +215,11 @@ def test_what_is_not_text_is_refused(diagnose):
     ("ashlar", "", ["-fno-exceptions"], "needs exceptions"),
     ("database", "ashlar::Status s = db.transact([](auto& tx) { (void)tx.del(\"k\"); });", [],
      "must return a Status"),
-    ("ashlar", "struct S {}; ashlar::memory().set(\"k\", S());", [], "no JSON form"),
+    ("ashlar", "struct S {}; ashlar::memory().set(\"k\", S());", [], "-freflection"),
+    ("ashlar", "struct S { int n; }; ashlar::memory().get<S>(\"k\");", [], "-freflection"),
+    ("ashlar", "ashlar::memory().modify<int>(\"k\", [](int) {});", [], "must take T&"),
+    ("ashlar", "} struct A { int a; }; NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(A, a) struct B : A { int b; };"
+     "void g() { ashlar::memory().set(\"k\", B());", [], "stored as its base"),
     ("ashlar", "ashlar::memory().set(\"k\", 0.1L);", [], "cast it to double"),
     ("key", "ashlar::make_key(\"price\", 1.5);", [], "a text, an integer or a time"),
 ])
@@ -223,6 +228,51 @@ def test_a_mistake_gets_one_message(diagnose, header, body, flags, advice):
                       f"void f(ashlar::Database& db) {{ {body} }}", *flags)
     errors = re.findall("error: (.*)", output)
     assert len(errors) == 1 and advice in errors[0], output
+
+
+STRUCTS_PRELUDE = """
+#include <ashlar/ashlar.h>
+using namespace ashlar; using namespace std::chrono_literals;
+enum class State { created, delivered }; enum class Colour { red };
+struct Address { std::string city; };
+struct Parcel { Address to; State state; int depot; Time due; std::vector<std::string> tags; };
+constexpr auto p = fields<Parcel>; extern Db db;
+struct View { std::string_view text; }; struct Raw { const char* text; };
+class Private { int n; }; struct Twice : Address { std::string city; };
+struct Vague { std::variant<int, long> n; };
+"""
+WRONG_FIELDS = [
+    *(f'db.count_where("", {each})' for each in (
+        "p.depto == 7", 'p.depot == "7"', 'p.depot == std::string_view("7")', "p.depot < 1.5",
+        "p.to.city == 7", "p.to.city == p.to.city", "p.state == 1", "p.state == Colour::red",
+        "p.state < State::delivered", 'p.due < "2026"', "p.due < 5s", "p.tags.contains(1)",
+        'p.depot.in({"a"})', "p.depot == std::nullopt", "p.depot && p.depot == 1")),
+    *(f'db.patch("k", {each})' for each in (
+        'p.depot = "7"', "p.depot += 0.5", 'p.to.city += "a"', "p.tags.push(1)", "p.state = 1")),
+    'db.find("", {}, {.sort = {-p.deu}})', 'db.find("", {}, {.fields = {p.to.ctiy}})',
+    'db.create_index("i", {.fields = {p.deu}})',
+]
+
+
+def with_reflection(source):
+    return subprocess.run(["g++", "-std=c++26", "-freflection", "-fsyntax-only", "-w",
+                           f"-I{INCLUDE}", "-xc++", "-"],
+                          input=source, capture_output=True, text=True, timeout=300).stderr
+
+
+def test_a_misspelt_or_mistyped_field_does_not_compile():
+    statements = ['db.count_where("", p.depot == 7)', *WRONG_FIELDS]
+    errors = messages(with_reflection(program(statements, STRUCTS_PRELUDE)), "error", STRUCTS_PRELUDE)
+    assert [each for at, each in enumerate(statements) if at not in errors] == statements[:1]
+
+
+def test_a_struct_that_could_not_be_read_back_gets_one_message():
+    advice = {"View": "member text", "Raw": "member text", "Private": "private",
+              "Twice": "stored as city", "Vague": "told apart"}
+    output = with_reflection(program([f'db.set("k", {name}())' for name in advice], STRUCTS_PRELUDE))
+    errors = re.findall("error: (.*)", output)
+    assert len(errors) == len(advice), output
+    assert all(any(each in error for error in errors) for each in advice.values()), errors
 
 
 def test_the_interface_for_bytes_needs_no_exceptions(diagnose):

@@ -50,6 +50,14 @@ set_target_properties(call_runner PROPERTIES UNITY_BUILD ON)
 ashlar_test(application_header)
 target_link_libraries(application_header_test PRIVATE ashlar_connect ashlar_bulk GTest::gmock
   nlohmann_json::nlohmann_json)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  ashlar_test(plain_structs)
+  target_link_libraries(plain_structs_test PRIVATE ashlar_connect ashlar_bulk ashlar_reflection
+    GTest::gmock nlohmann_json::nlohmann_json)
+  set_target_properties(plain_structs_test PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+else()
+  list(APPEND tests_left_out plain_structs_test.cc)
+endif()
 ashlar_test(value_properties)
 target_link_libraries(value_properties_test PRIVATE ashlar_connect ashlar_bulk
   nlohmann_json::nlohmann_json)

@@ -175,9 +175,9 @@ class ValueProperties : public testing::Test {
     return keys;
   }
 
-  void expect_found(const Json& value, std::size_t position) const {
-    const Json filter = {{"v", {{"$eq", value}}}};
-    EXPECT_TRUE(std::ranges::contains(keys_of(filter, {}), make_key("d", position))) << filter;
+  void expect_found(const auto& value, std::size_t position) const {
+    const std::string key = make_key("d", position);
+    EXPECT_EQ(db_.count_where("d", {{"v", {{"$eq", value}}}, {"$key", key}}), 1U) << Json(value);
   }
 
   template <typename T>

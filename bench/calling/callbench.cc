@@ -1,6 +1,6 @@
 // The C++ and C runner of bench/calls; see ../README.md.
 //
-//   callbench cpp|c FOLDER DOCUMENTS_FILE
+//   callbench structs|cpp|c FOLDER DOCUMENTS_FILE
 #include <time.h>
 
 #include <array>
@@ -134,7 +134,10 @@ Documents read_documents(const std::string& path) {
 void run(std::string_view language, const std::filesystem::path& folder, const std::string& file) {
   const Documents documents = read_documents(file);
   std::filesystem::create_directories(folder);
-  const auto ashlar = (language == "c" ? make_c_side : make_cpp_side)(folder / "ashlar", documents);
+  const auto make_side = language == "structs" ? make_struct_side
+                         : language == "c"     ? make_c_side
+                                               : make_cpp_side;
+  const auto ashlar = make_side(folder / "ashlar", documents);
   const auto sqlite = make_sqlite_side(folder / "sqlite.db", documents);
   std::cout << "ready" << '\n' << std::flush;
   std::string side;
@@ -192,7 +195,7 @@ std::string with_visits(std::string_view json, int64_t visits) {
 
 int main(int argc, char** argv) {
   const std::string_view language = argc == 4 ? argv[1] : "";
-  if (language != "cpp" && language != "c")
-    callbench::fail("usage: callbench cpp|c FOLDER DOCUMENTS_FILE");
+  if (language != "structs" && language != "cpp" && language != "c")
+    callbench::fail("usage: callbench structs|cpp|c FOLDER DOCUMENTS_FILE");
   callbench::run(language, argv[2], argv[3]);
 }

@@ -63,6 +63,7 @@ class Side {
 };
 
 // Each creates a database at `path`, and loads the documents, which must outlive it.
+std::unique_ptr<Side> make_struct_side(const std::string& path, const Documents& documents);
 std::unique_ptr<Side> make_cpp_side(const std::string& path, const Documents& documents);
 std::unique_ptr<Side> make_c_side(const std::string& path, const Documents& documents);
 std::unique_ptr<Side> make_sqlite_side(const std::string& path, const Documents& documents);

@@ -7,12 +7,11 @@
 
 namespace blog {
 
-using ashlar::descending, ashlar::Json, ashlar::Keyed, ashlar::Time;
+using ashlar::Keyed, ashlar::Time;
 
 struct User {
   std::string name, mail;
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(User, name, mail)
 
 struct Article {
   std::string slug, author, title, body;
@@ -20,20 +19,23 @@ struct Article {
   Time created;
   int likes = 0;
 };
-// With defaults, because a page leaves out the body.
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Article, slug, author, title, body, tags, words,
-                                                created, likes)
 
 struct Comment {
   std::string author, text;
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Comment, author, text)
+
+struct Follows {
+  std::vector<std::string> authors;
+};
+
+struct Like {
+  std::string article;
+};
 
 struct Job {
   std::string article;
   Time due;
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Job, article, due)
 
 // Which articles a page has. The first member that is set counts.
 struct Choice {
@@ -49,6 +51,12 @@ struct Row {
 
 // A name, mail or slug that is taken throws an ashlar::Error, whose index() is that field.
 class Blog {
+  static constexpr auto u = ashlar::fields<User>;
+  static constexpr auto a = ashlar::fields<Article>;
+  static constexpr auto f = ashlar::fields<Follows>;
+  static constexpr auto l = ashlar::fields<Like>;
+  static constexpr auto j = ashlar::fields<Job>;
+
  public:
   static constexpr uint64_t kPage = 20;
   static constexpr std::chrono::minutes kLease{5};
@@ -58,24 +66,25 @@ class Blog {
       options.exist_ok = true;
       db_.create_index(name, options);
     };
-    index("name", {.prefix = "user:", .fields = {"name"}, .unique = true});
-    index("mail", {.prefix = "user:", .fields = {"mail"}, .unique = true, .collation = "nocase"});
-    index("slug", {.prefix = "article:", .fields = {"slug"}, .unique = true});
-    index("newest", {.prefix = "article:", .fields = {descending("created")}});
-    for (const char* field : {"author", "tags", "words"})
-      index(field, {.prefix = "article:", .fields = {field, descending("created")}});
-    index("likes", {.prefix = "like:", .fields = {"article"}});
-    index("due", {.prefix = "job:", .fields = {"due"}});
+    index("name", {.prefix = "user:", .fields = {u.name}, .unique = true});
+    index("mail", {.prefix = "user:", .fields = {u.mail}, .unique = true, .collation = "nocase"});
+    index("slug", {.prefix = "article:", .fields = {a.slug}, .unique = true});
+    index("newest", {.prefix = "article:", .fields = {-a.created}});
+    index("author", {.prefix = "article:", .fields = {a.author, -a.created}});
+    index("tags", {.prefix = "article:", .fields = {a.tags, -a.created}});
+    index("words", {.prefix = "article:", .fields = {a.words, -a.created}});
+    index("likes", {.prefix = "like:", .fields = {l.article}});
+    index("due", {.prefix = "job:", .fields = {j.due}});
   }
 
   std::string register_user(const User& user) { return db_.add("user:", user); }
 
   std::optional<Keyed<User>> log_in(const std::string& mail) {
-    return db_.find_one<User>("user:", {{"mail", {{"$ieq", mail}}}});
+    return db_.find_one<User>("user:", u.mail.equals_ignoring_case(mail));
   }
 
   void follow(const std::string& reader, const std::string& author) {
-    db_.patch("follows:" + reader, {{"$addToSet", {{"authors", author}}}}, {.upsert = true});
+    db_.patch("follows:" + reader, f.authors.add_to_set(author), {.upsert = true});
   }
 
   std::string post(Article article, Time now) {
@@ -89,7 +98,7 @@ class Blog {
   }
 
   std::optional<Keyed<Article>> article(const std::string& slug) {
-    return db_.find_one<Article>("article:", {{"slug", slug}});
+    return db_.find_one<Article>("article:", a.slug == slug);
   }
 
   std::vector<Comment> comments(const std::string& article) {
@@ -97,27 +106,28 @@ class Blog {
   }
 
   std::vector<Row> page(const std::string& reader, uint64_t number, const Choice& choice) {
-    const Json follows = db_.get_path("follows:" + reader, "authors").value_or(Json::array());
+    const Follows follows = db_.get<Follows>("follows:" + reader).value_or(Follows{});
     std::vector<Row> rows;
     for (const auto& found : db_.find<Article>("article:", filter_of(reader, choice, follows),
-                                               {.sort = {descending("created")},
+                                               {.sort = {-a.created},
                                                 .limit = kPage,
                                                 .skip = (number - 1) * kPage,
-                                                .without = {"body", "words"}})) {
+                                                .without = {a.body, a.words}})) {
       rows.push_back({found, db_.get<User>(found.value.author).value_or(User{}).name,
                       db_.exists("like:" + reader + "/" + found.key),
-                      std::ranges::count(follows, Json(found.value.author)) > 0});
+                      std::ranges::contains(follows.authors, found.value.author)});
     }
     return rows;
   }
 
   uint64_t count(const std::string& tag) {
-    return tag.empty() ? db_.count_where("article:") : db_.count_where("article:", {{"tags", tag}});
+    return tag.empty() ? db_.count_where("article:")
+                       : db_.count_where("article:", a.tags.contains(tag));
   }
 
-  std::vector<std::pair<Json, uint64_t>> top_tags() {
-    auto tags = db_.count_by("article:", "tags");
-    std::erase_if(tags, [](const auto& tag) { return tag.first.is_null(); });
+  auto top_tags() {
+    auto tags = db_.count_by<std::optional<std::string>>("article:", a.tags);
+    std::erase_if(tags, [](const auto& tag) { return !tag.first; });
     std::ranges::stable_sort(tags, std::greater(), [](const auto& tag) { return tag.second; });
     tags.resize(std::min<std::size_t>(tags.size(), 10));
     return tags;
@@ -125,8 +135,8 @@ class Blog {
 
   bool like(const std::string& reader, const std::string& article) {
     return db_.transact([&](ashlar::Tx& tx) {
-      const bool is_new = tx.insert("like:" + reader + "/" + article, {{"article", article}});
-      if (is_new) tx.patch(article, {{"$inc", {{"likes", 1}}}});
+      const bool is_new = tx.insert("like:" + reader + "/" + article, Like{article});
+      if (is_new) tx.patch(article, a.likes += 1);
       return is_new;
     });
   }
@@ -139,28 +149,28 @@ class Blog {
     db_.transact([&](ashlar::Tx& tx) {
       tx.del(article);
       tx.delete_where("comment:" + article + "/", {});
-      tx.delete_where("like:", {{"article", article}});
+      tx.delete_where("like:", l.article == article);
     });
   }
 
   // The oldest due job. Unless it is finished, it is due again.
   std::optional<Keyed<Job>> take_job(Time now) {
-    return db_.update_one<Job>("job:", {{"due", {{"$lte", now}}}}, {{"due", now + kLease}},
-                               {.sort = {"due"}});
+    return db_.update_one<Job>("job:", j.due <= now, j.due = now + kLease, {.sort = {j.due}});
   }
 
   void finish_job(const std::string& job) { db_.del(job); }
 
  private:
-  Json filter_of(const std::string& reader, const Choice& choice, const Json& follows) {
-    if (!choice.tag.empty()) return {{"tags", choice.tag}};
-    if (!choice.author.empty()) return {{"author", choice.author}};
-    if (!choice.word.empty()) return {{"words", {{"$all", ashlar::words(choice.word)}}}};
-    if (choice.followed) return {{"author", {{"$in", follows}}}};
+  ashlar::Condition filter_of(const std::string& reader, const Choice& choice,
+                              const Follows& follows) {
+    if (!choice.tag.empty()) return a.tags.contains(choice.tag);
+    if (!choice.author.empty()) return a.author == choice.author;
+    if (!choice.word.empty()) return a.words.contains_all(ashlar::words(choice.word));
+    if (choice.followed) return a.author.in(follows.authors);
     if (!choice.liked) return {};
-    Json keys = Json::array();
-    for (const Json& like : db_.values("like:" + reader + "/")) keys.push_back(like.at("article"));
-    return {{"$key", {{"$in", keys}}}};
+    std::vector<std::string> keys;
+    for (const Like& like : db_.values<Like>("like:" + reader + "/")) keys.push_back(like.article);
+    return ashlar::key_field.in(keys);
   }
 
   ashlar::Db db_;

@@ -15,25 +15,28 @@ blog::Time time_of(const Json& milliseconds) {
 }
 
 Json shown(const ashlar::Keyed<blog::Article>& article) {
-  Json members = nlohmann::json(article.value);
-  members.erase("words");
-  members["id"] = article.key;
-  return members;
+  const blog::Article& own = article.value;
+  return {{"id", article.key}, {"slug", own.slug}, {"author", own.author},   {"title", own.title},
+          {"body", own.body},  {"tags", own.tags}, {"created", own.created}, {"likes", own.likes}};
 }
 
 Json read(blog::Blog& site, const std::string& call, const Json& a) {
   if (call == "count") return site.count(a.value("tag", ""));
-  if (call == "top_tags") return site.top_tags();
   if (call == "log_in") {
     const auto user = site.log_in(a.at("mail"));
     return user ? Json(user->key) : Json();
   }
   Json rows = Json::array();
+  if (call == "top_tags") {
+    for (const auto& [tag, count] : site.top_tags())
+      rows.push_back(Json::array({tag.value(), count}));
+    return rows;
+  }
   if (call == "article") {
     const auto found = site.article(a.at("slug"));
     if (!found) return nullptr;
     for (const auto& comment : site.comments(found->key))
-      rows.push_back(Json(nlohmann::json(comment)));
+      rows.push_back({{"author", comment.author}, {"text", comment.text}});
     Json whole = shown(*found);
     whole["comments"] = rows;
     return whole;
@@ -50,9 +53,11 @@ Json read(blog::Blog& site, const std::string& call, const Json& a) {
 }
 
 Json run(blog::Blog& site, const std::string& call, const Json& a) {
-  if (call == "register") return site.register_user(nlohmann::json(a).get<blog::User>());
+  if (call == "register") return site.register_user({a.at("name"), a.at("mail")});
   if (call == "post")
-    return site.post(nlohmann::json(a).get<blog::Article>(), time_of(a.at("now")));
+    return site.post(
+        {a.at("slug"), a.at("author"), a.at("title"), a.at("body"), a.at("tags"), {}, {}},
+        time_of(a.at("now")));
   if (call == "like") return site.like(a.at("reader"), a.at("article"));
   if (call == "take_job") {
     const auto job = site.take_job(time_of(a.at("now")));

@@ -18,6 +18,10 @@
 #include "ashlar/compiler.h"
 
 #pragma GCC visibility push(default)
+namespace ashlar {
+class Condition;
+}
+
 namespace ashlar::argument_internal {
 
 // Throws an ashlar::Error with kInvalidArgument. This header must compile without exceptions.
@@ -58,6 +62,15 @@ class Text : public std::string_view {
     if (text == nullptr) refuse("a null pointer is not text");
     return text;
   }
+};
+
+// A Text, or a filter from ashlar/condition.h. It refers to its argument.
+struct FilterText : Text {
+  using Text::Text;
+  constexpr FilterText(Text text) : Text(text) {}
+  constexpr explicit FilterText(const Condition& given) : condition(&given) {}
+
+  const Condition* condition = nullptr;
 };
 
 // A Text, or std::nullopt.

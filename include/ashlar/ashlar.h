@@ -1,16 +1,18 @@
 // A database of JSON documents, in a folder or on a server. Start here.
 //
 //   struct User { std::string name; int age = 0; };
-//   NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(User, name, age)
+//   constexpr auto u = ashlar::fields<User>;
 //
 //   auto db = ashlar::connect("people");
-//   db.set("user:1", {{"name", "Alice"}, {"age", 30}});
+//   db.set("user:1", User{"Alice", 30});
 //   std::optional<User> alice = db.get<User>("user:1");
-//   for (const auto& [key, user] : db.find<User>("user:", {{"age", {{"$gte", 18}}}})) …
-//   db.transact([](ashlar::Tx& tx) { tx.patch("user:1", {{"$inc", {{"age", 1}}}}); });
+//   for (const auto& [key, user] : db.find<User>("user:", u.age >= 18)) …
+//   db.modify<User>("user:1", [](User& user) { ++user.age; });
+//   db.transact([](ashlar::Tx& tx) { tx.patch("user:1", u.age += 1); });
 //
 // A failed call throws an ashlar::Error, and an absent value is an empty optional. The reads and
-// writes are in ashlar/document_calls.h. This header needs nlohmann-json; ashlar/database.h is the
+// writes are in ashlar/document_calls.h, and typed filters in ashlar/fields.h. Plain structs need
+// the CMake target Ashlar::reflection. This header needs nlohmann-json; ashlar/database.h is the
 // interface for bytes, and for programs without exceptions.
 #pragma once
 
@@ -23,6 +25,7 @@
 
 #include "ashlar/batch_job.h"
 #include "ashlar/document_calls.h"
+#include "ashlar/fields.h"
 #include "ashlar/key.h"
 
 namespace ashlar {
@@ -155,7 +158,7 @@ class Db : public document_internal::Calls<document_internal::OnDatabase> {
   // An index of the documents that match `where`.
   void create_index(Text name, IndexOptions options, const document_internal::Filter& where) {
     if (!options.where.empty()) throw Error(Status::invalid_argument("an index takes one filter"));
-    options.where = where.text;
+    options.where = where.text();
     create_index(name, options);
   }
   void drop_index(Text name) { or_throw(database().drop_index(name)); }
@@ -168,11 +171,11 @@ class Db : public document_internal::Calls<document_internal::OnDatabase> {
                                    const document_internal::Patch& patch,
                                    const BatchJobOptions& options = {}) {
     return or_throw(
-        ashlar::update_where_in_batches(database(), prefix, filter.text, patch.text, options));
+        ashlar::update_where_in_batches(database(), prefix, filter.text(), patch.text, options));
   }
   uint64_t delete_where_in_batches(Text prefix, const WriteFilter& filter,
                                    const BatchJobOptions& options = {}) {
-    return or_throw(ashlar::delete_where_in_batches(database(), prefix, filter.text, options));
+    return or_throw(ashlar::delete_where_in_batches(database(), prefix, filter.text(), options));
   }
   std::vector<BatchJobInfo> batch_jobs() const { return or_throw(ashlar::batch_jobs(database())); }
   void remove_batch_job(Text name) { or_throw(ashlar::remove_batch_job(database(), name)); }
@@ -202,7 +205,6 @@ class Db : public document_internal::Calls<document_internal::OnDatabase> {
     Status* outcome = nullptr;
   };
 
-  // A read can already show that the transaction will conflict.
   template <typename Body>
   Status attempt(Transaction& transaction, Body& body) const {
     struct Lent {
@@ -210,13 +212,7 @@ class Db : public document_internal::Calls<document_internal::OnDatabase> {
       Transaction& owner;
       Tx tx;
     } lent{transaction, Tx(place_.database, std::move(transaction))};
-    try {
-      body(lent.tx);
-    } catch (const Error& error) {
-      if (error.is(StatusCode::kConflict)) return error.status();
-      throw;
-    }
-    return {};
+    return document_internal::status_of_conflict([&] { body(lent.tx); });
   }
 };
 

@@ -81,6 +81,7 @@ std::string new_id();
 class Database {
   // Text is a std::string_view or a path, Keys any range of texts, and Integer an int64_t.
   using Text = argument_internal::Text;
+  using FilterText = argument_internal::FilterText;
   using OptionalText = argument_internal::OptionalText;
   using Keys = argument_internal::Keys;
   using Integer = argument_internal::Integer;
@@ -308,11 +309,12 @@ class Database {
   // The documents whose key begins with `prefix` that match the filter, in either of its spellings.
   // A failure is the range's status: kInvalidArgument, with the place, for a filter or option that
   // is wrong.
-  DocumentRange find(Text prefix, Text filter, const QueryOptions& options = {}) const;
+  DocumentRange find(Text prefix, FilterText filter, const QueryOptions& options = {}) const;
   // The first of them; kNotFound for none.
-  Result<Document> find_one(Text prefix, Text filter, const QueryOptions& options = {}) const;
+  Result<Document> find_one(Text prefix, FilterText filter, const QueryOptions& options = {}) const;
   // How many there are, after skip and limit.
-  Result<uint64_t> count_where(Text prefix, Text filter, const QueryOptions& options = {}) const;
+  Result<uint64_t> count_where(Text prefix, FilterText filter,
+                               const QueryOptions& options = {}) const;
   // How many have each of the values of distinct(), in their order.
   Result<std::vector<ValueCount>> count_by(Text prefix, Text field, Text filter = {},
                                            const QueryOptions& options = {}) const;

@@ -9,6 +9,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "ashlar/condition.h"
+#include "ashlar/document_changes.h"
 #include "ashlar/error.h"
 #include "ashlar/json_conversion.h"
 
@@ -16,106 +18,95 @@ namespace ashlar::document_internal {
 
 using argument_internal::Text;
 
+// One operator of a patch, as ashlar/fields.h makes it.
+struct [[nodiscard]] Edit {
+  // So that no braces of an untyped patch convert to it.
+  enum class Tag : unsigned char { kTyped };
+  Edit(Tag /*tag*/, std::string_view operation, std::string_view field, std::string json)
+      : name(operation), path(field), operand(std::move(json)) {}
+
+  std::string_view name;
+  std::string_view path;
+  std::string operand;
+};
+
 // NOLINTBEGIN(google-explicit-constructor)
 
-template <typename T>
-constexpr bool has_json_form() {
-  constexpr bool kConverts = json_internal::Struct<T> || std::is_convertible_v<const T&, Json>;
-  static_assert(kConverts,
-                "this type has no JSON form: see NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE for a struct, "
-                "and ashlar::Time for a time");
-  static_assert(!std::is_same_v<T, long double>,
-                "a long double would lose digits: cast it to double");
-  return kConverts;
-}
-
-// An element of a list in braces. The list means what it does to Json, which takes no structs
-// there.
-// Ownership: a nested list refers to the braces, and is used within their expression.
+// An element of a list in braces. The list is an object if all of its elements are pairs that start
+// with a string, as for Json, and also if it is empty.
+// Ownership: it refers to its value or braces, and is used within their expression.
 class Element {
  public:
   Element() = default;
-  Element(Json&& value) : json_(std::move(value)) {}
   template <typename T>
-  Element(const T& value) : json_(convert(value)) {}
+    requires(!std::is_same_v<T, Edit>)
+  Element(const T& value) : value_(&value), write_(json_internal::write_erased<T>) {}
   Element(std::initializer_list<Element> elements) : list_(elements) {}
 
-  bool is_object() const { return json_.is_object(); }
-  // Call it once.
-  Json take() const {
-    if (list_.size() == 0) return std::move(json_);
-    const bool has_members = std::all_of(list_.begin(), list_.end(), [](const Element& each) {
-      return each.list_.size() == 2 && each.list_.begin()->json_.is_string();
-    });
-    Json whole(has_members ? Json::value_t::object : Json::value_t::array);
-    for (const Element& each : list_) {
-      if (has_members) {
-        const Element* const pair = each.list_.begin();
-        whole.emplace(pair[0].json_.get_ref<const std::string&>(), pair[1].take());
-      } else {
-        whole.push_back(each.take());
-      }
-    }
-    return whole;
+  json_stream::Output text(bool names_enumerators = true) const {
+    json_stream::Output out{.text = {}, .names_enumerators = names_enumerators};
+    if (write(out)) json_stream::check_names(out);
+    return out;
   }
 
  private:
-  template <typename T>
-  static Json convert(const T& value) {
-    if constexpr (json_internal::Struct<T>) {
-      return nlohmann::json(value);
-    } else if constexpr (has_json_form<T>()) {
-      return value;
-    } else {
-      return {};
-    }
+  bool is_member() const {
+    if (list_.size() != 2 || list_.begin()->write_ == nullptr) return false;
+    return list_.begin()->text().text.starts_with('"');
   }
 
-  mutable Json json_;  // a list's elements are const
+  // Returns whether a name may have been written twice.
+  bool write(json_stream::Output& out) const {  // NOLINT(misc-no-recursion): as deep as the braces
+    if (write_ != nullptr) {
+      write_(out, value_);
+      return false;
+    }
+    const bool is_object = std::ranges::all_of(list_, &Element::is_member);
+    bool may_repeat = is_object && list_.size() > 1;
+    json_stream::open_container(out, is_object ? '{' : '[');
+    for (const Element& each : list_) {
+      if (is_object) out.text.append(each.list_.begin()->text().text).append(":");
+      may_repeat |= (is_object ? each.list_.begin()[1] : each).write(out);
+      out.text += ',';
+    }
+    json_stream::close_container(out, is_object ? '}' : ']');
+    return may_repeat;
+  }
+
+  const void* value_ = nullptr;
+  json_stream::Write write_ = nullptr;
   std::initializer_list<Element> list_;
 };
 
-// An argument that is stored: a Json, a list in braces, or what converts to Json. {} is an object.
+// An argument that is stored: any value with a JSON form, or a list in braces. {} is an object.
 struct Value {
   Value() = default;
-  Value(std::initializer_list<Element> elements) : Value(Element(elements).take()) {}
+  Value(std::initializer_list<Element> elements) : text(Element(elements).text().text) {}
   template <typename T>
-  Value(const T& value) {
-    if constexpr (has_json_form<T>()) text = json_internal::text_of(value);
-  }
+  Value(const T& value) : text(json_internal::text_of(value)), type(partial_type_of<T>()) {}
 
   std::string text = "{}";
+  const PartialType* type = nullptr;
 };
 
 // A Value, or std::nullopt for an absent key.
 struct OptionalValue {
   OptionalValue() = delete;  // write std::nullopt for an absent key, or Json::object()
   OptionalValue(std::nullopt_t /*absent*/) {}
-  OptionalValue(std::initializer_list<Element> elements)
-      : OptionalValue(Element(elements).take()) {}
+  OptionalValue(std::initializer_list<Element> elements) : value(std::in_place, elements) {}
   template <typename T>
-  OptionalValue(const T& value) : text(Value(value).text), as_read(read_as<T>) {}
+  OptionalValue(const T& given) : value(Value(given)), is_same(is_same_as<T>) {}
   template <typename T>
-  OptionalValue(const std::optional<T>& value) {
-    if (value) *this = *value;
+  OptionalValue(const std::optional<T>& given) {
+    if (given) *this = *given;
   }
 
-  // One spelling of what a T keeps of a document; empty if the document does not fit.
-  template <typename T>
-  static std::string read_as(std::string_view stored) {
-    using Read = std::conditional_t<json_internal::Struct<T> && json_internal::ReadsUnordered<T>, T,
-                                    nlohmann::json>;
-    std::optional<Read> value;
-    try {
-      value.emplace(json_internal::value_of<Read>({}, stored));
-    } catch (const Error&) {
-      return "";
-    }
-    return Value(*value).text;
+  std::optional<std::string> text() const {
+    return value ? std::optional(value->text) : std::nullopt;
   }
 
-  std::optional<std::string> text;
-  std::string (*as_read)(std::string_view stored) = nullptr;
+  std::optional<Value> value;
+  bool (*is_same)(std::string_view stored, std::string_view own) = json_stream::same_document;
 };
 
 // A filter or update: a Json object, or text in the language of QUERIES.md. A write refuses null
@@ -123,41 +114,101 @@ struct OptionalValue {
 template <bool kWrites>
 struct Query {
   Query() = default;
-  Query(std::initializer_list<Element> elements) {
-    const bool is_wrapped = elements.size() == 1 && elements.begin()->is_object();
-    text = text_of(is_wrapped ? elements.begin()->take() : Element(elements).take());
-  }
+  Query(std::initializer_list<Element> elements) : Query(elements, true) {}
   template <typename T>
   Query(const T& given) {
-    if constexpr (argument_internal::Textual<const T&> && !requires { given.is_object(); }) {
+    static_assert(
+        !requires { given.ashlar_path; }, "a field is no filter: compare it with a value");
+    if constexpr (json_internal::String<T>) {
       text = Text(given);
       if (kWrites && text.find_first_not_of(" \t\r\n") == std::string::npos) {
         throw Error(Status::invalid_argument(
             "the filter or update of a write is empty text; to match all documents, write {}"));
       }
-    } else if constexpr (json_internal::Struct<T>) {
-      text = text_of(nlohmann::json(given));
     } else {
-      text = text_of(given);
+      take(json_internal::text_of(given));
     }
   }
-  static std::string text_of(const Json& json) {
-    if (json.is_object()) return json_internal::text_of(json);
-    if (!json.is_null())
+
+  std::string text = "{}";
+
+ protected:
+  Query(std::initializer_list<Element> elements, bool names_enumerators) {
+    json_stream::Output out = Element(elements).text(names_enumerators);
+    // {object} means that object.
+    const bool is_wrapped = elements.size() == 1 && out.text.starts_with("[{");
+    take(is_wrapped ? out.text.substr(1, out.text.size() - 2) : std::move(out.text));
+    has_enumerator_ = out.has_enumerator;
+  }
+
+  bool has_enumerator_ = false;
+
+ private:
+  void take(std::string json) {
+    if (json.starts_with('{')) {
+      text = std::move(json);
+    } else if (json != "null") {
       argument_internal::refuse(R"(a filter or update must be an object, as in {{"name", value}})");
-    if (kWrites) {
+    } else if (kWrites) {
       argument_internal::refuse(
           "the filter or update of a write is null, as a missing member is; to match all "
           "documents, write {} or Json::object()");
     }
-    return "{}";
+  }
+};
+
+// A Query, or a Condition. An enumerator matches its name, and the number that a macro stores.
+template <bool kWrites>
+class BasicFilter : Query<kWrites> {
+ public:
+  BasicFilter() = default;
+  BasicFilter(std::initializer_list<Element> elements) : Query<kWrites>(elements) {
+    if (!this->has_enumerator_) return;
+    condition_ = Condition::in_either_form(Condition::parse(text()),
+                                           Condition::parse(BasicFilter(elements, false).text()));
+  }
+  template <typename T>
+  BasicFilter(const T& given) : Query<kWrites>(given) {}
+  template <std::convertible_to<Condition> T>
+  BasicFilter(const T& given) : condition_(given) {}
+
+  std::string text() const { return condition_ ? condition_->to_string() : Query<kWrites>::text; }
+  argument_internal::FilterText argument() const {
+    using argument_internal::FilterText;
+    return condition_ ? FilterText(*condition_) : FilterText(Query<kWrites>::text);
   }
 
-  std::string text = "{}";
+ private:
+  BasicFilter(std::initializer_list<Element> elements, bool names_enumerators)
+      : Query<kWrites>(elements, names_enumerators) {}
+
+  std::optional<Condition> condition_;
 };
-using Filter = Query<false>;
-using WriteFilter = Query<true>;
-using Patch = Query<true>;
+using Filter = BasicFilter<false>;
+using WriteFilter = BasicFilter<true>;
+
+// A Query, or one or more Edits.
+struct Patch : Query<true> {
+  using Query::Query;
+  Patch() = default;
+  Patch(const Edit& edit) : Patch({edit}) {}
+  Patch(std::initializer_list<Edit> edits) {
+    json_stream::Output out{.text = "{"};
+    for (const Edit& first : edits) {
+      if (&first != std::ranges::find(edits, first.name, &Edit::name)) continue;
+      out.text.append("\"").append(first.name).append("\":{");
+      for (const Edit& each : edits) {
+        if (each.name != first.name) continue;
+        json_stream::write_string(out, each.path);
+        out.text.append(":").append(each.operand).append(",");
+      }
+      json_stream::close_container(out, '}');
+      out.text += ',';
+    }
+    json_stream::close_container(out, '}');
+    text = std::move(out.text);
+  }
+};
 
 // NOLINTEND(google-explicit-constructor)
 

@@ -1,23 +1,22 @@
-// Conversions between C++ values and JSON text, for ashlar/ashlar.h. Include that header.
+// Conversions between C++ values and JSON text. Include ashlar/ashlar.h, not this header. API.md
+// lists the stored form of each type.
 #pragma once
 
 #include <algorithm>
-#include <cmath>
+#include <array>
+#include <cstring>
+#include <limits>
 #include <new>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <type_traits>
 #include <utility>
+#include <vector>
 
-#include "ashlar/database.h"
 #include "ashlar/error.h"
+#include "ashlar/json_custom.h"
 
 namespace ashlar {
-
-// Keeps the order of an object's members.
-using Json = nlohmann::ordered_json;
 
 // A key and its document.
 template <typename T>
@@ -28,196 +27,408 @@ struct Keyed {
 
 namespace json_internal {
 
-// Returns the path, such as ".items[0].price", of the first scalar in `document` for which
-// is_wanted(scalar, counterpart) holds. The counterpart is at the same path in `other`, and is an
-// array if the scalar has another place in that array, or none.
-template <typename Document, typename Other, typename Predicate>
-std::optional<std::string> find_scalar(Document& document, const Other& other,
-                                       const Predicate& is_wanted) {
-  if (!document.is_structured())
-    return is_wanted(document, other) ? std::optional<std::string>("") : std::nullopt;
-  if (document.type() != other.type()) return std::nullopt;
-  std::size_t index = 0;
-  for (auto each = document.begin(); each != document.end(); ++each, ++index) {
-    const Other* counterpart = nullptr;
-    if (&document == &other) {
-      counterpart = &*each;
-    } else if (document.is_array()) {
-      const bool is_in_place =
-          index < other.size() &&
-          (!each->is_number() || other[index].is_number_float() || *each == other[index]);
-      counterpart = is_in_place ? &other[index] : &other;
-    } else if (const auto found = other.find(each.key()); found != other.end()) {
-      counterpart = &*found;
-    }
-    if (counterpart == nullptr || (counterpart == &other && each->is_structured())) continue;
-    if (const auto path = find_scalar(*each, *counterpart, is_wanted))
-      return (document.is_array() ? "[" + std::to_string(index) + "]" : "." + each.key()) + *path;
-  }
-  return std::nullopt;
+// NOLINTBEGIN(misc-no-recursion): the reader and the writer limit the depth
+
+template <typename T>
+void read(stream::Input& in, T& value);
+template <typename T>
+void write(stream::Output& out, const T& value);
+
+template <typename T>
+void read_erased(stream::Input& in, void* value) {
+  json_internal::read(in, *static_cast<T*>(value));
+}
+template <typename T>
+void write_erased(stream::Output& out, const void* value) {
+  json_internal::write(out, *static_cast<const T*>(value));
 }
 
-// --- Writing ---
+// For arrays and tuples. read_at(index) reads one element.
+void read_fixed(stream::Input& in, std::size_t size, const auto& read_at) {
+  const std::size_t start = stream::offset_of(in);
+  const auto refuse = [&] { stream::refuse_value(in, start, std::to_string(size) + " elements"); };
+  std::size_t count = 0;
+  each_element(in, [&] { count < size ? read_at(count++) : refuse(); });
+  if (count != size) refuse();
+}
 
-// nlohmann's macros define the conversions of a struct only for nlohmann::json.
+// A type with a from_json need not have a default value.
 template <typename T>
-concept Struct =
-    !std::is_convertible_v<const T&, Json> && std::is_constructible_v<nlohmann::json, const T&>;
+T read_new(stream::Input& in) {
+  if constexpr (Custom<T>) {
+    return read_custom<T>(in);
+  } else if constexpr (kIs<T, std::pair>) {
+    using First = std::remove_const_t<typename T::first_type>;
+    std::optional<First> first;
+    std::optional<T> both;
+    read_fixed(in, 2, [&](std::size_t /*at*/) {
+      if (first) {
+        both.emplace(*std::move(first), read_new<typename T::second_type>(in));
+      } else {
+        first.emplace(read_new<First>(in));
+      }
+    });
+    return *std::move(both);  // NOLINT(bugprone-unchecked-optional-access)
+  } else {
+    T value{};
+    json_internal::read(in, value);
+    return value;
+  }
+}
 
-template <typename AnyJson>
-bool is_deeper_than(const AnyJson& value, int levels) {  // NOLINT(misc-no-recursion)
-  if (!value.is_structured()) return false;
-  if (levels == 0) return true;
-  for (const AnyJson& part : value) {
-    if (is_deeper_than(part, levels - 1)) return true;
+// --- Structs ---
+
+#ifdef __cpp_impl_reflection
+
+template <typename T>
+consteval bool has_custom_base() {
+  template for (constexpr std::meta::info kBase : std::define_static_array(
+                    std::meta::bases_of(^^T, std::meta::access_context::unchecked()))) {
+    if (std::meta::is_virtual(kBase) || !Plain<typename[:std::meta::type_of(kBase):]>) return true;
   }
   return false;
 }
 
-template <typename AnyJson>
-std::string dump(const AnyJson& document) {
-  if (is_deeper_than(document, kMaximumDocumentDepth)) {
-    argument_internal::refuse("the value is nested more than " +
-                              std::to_string(kMaximumDocumentDepth) +
-                              " deep; flatten it, or store the deep part as a string");
+template <Plain T>
+std::span<const stream::Member> members_of() {
+  constexpr std::string_view kObstacle =
+      has_custom_base<T>() ? "this struct has no JSON form, because a base is virtual or no struct"
+                           : obstacle_in(^^T);
+  static_assert(kObstacle.empty(), kObstacle);
+  static constexpr auto kMembers = []<std::size_t... kAt>(std::index_sequence<kAt...>) {
+    return std::array<stream::Member, sizeof...(kAt)>{stream::Member{
+        kLabel<kStoredMembers<T>[kAt].member>, kStoredMembers<T>[kAt].offset,
+        read_erased<typename[:std::meta::type_of(kStoredMembers<T>[kAt].member):]>,
+        write_erased<typename[:std::meta::type_of(kStoredMembers<T>[kAt].member):]>}...};
+  }(std::make_index_sequence<kObstacle.empty() ? kStoredMembers<T>.size() : 0>());
+  return kMembers;
+}
+
+#else
+
+template <Plain T>
+std::span<const stream::Member> members_of() {
+  static_assert(
+      false,
+      "this type has no JSON form: for a plain struct, link Ashlar::reflection, or compile "
+      "with -std=c++26 -freflection");
+  return {};
+}
+
+#endif
+
+// --- Variants ---
+
+// A struct or enum is stored as {"Name": value}. The other alternatives differ by their token.
+template <typename T>
+concept Tagged = Plain<T> || Custom<T> || std::is_enum_v<T>;
+
+template <typename T>
+consteval stream::Token token_of() {
+  using enum stream::Token;
+  if (Tagged<T> || ObjectMap<T>) return kObject;
+  if (Null<T>) return kNull;
+  if (std::is_integral_v<T>) return std::is_same_v<T, bool> ? kBool : kInteger;
+  if (std::is_floating_point_v<T>) return kReal;
+  return (Range<T> && !Bytes<T>) || Tuple<T> ? kArray : kString;
+}
+
+template <typename... Ts>
+consteval bool are_distinct(std::type_identity<std::variant<Ts...>> /*variant*/) {
+  const std::array tokens{token_of<Ts>()...};
+  const std::array<std::string_view, sizeof...(Ts)> tags{(Tagged<Ts> ? kTag<Ts> : "")...};
+  for (std::size_t a = 0; a < tokens.size(); ++a) {
+    for (std::size_t b = 0; b < a; ++b) {
+      if (tokens[a] == tokens[b] && (tags[a] == tags[b] || tags[a].empty() || tags[b].empty()))
+        return false;
+    }
   }
-  const auto is_lost = [](const AnyJson& value, const AnyJson& /*same*/) {
-    return value.is_discarded() || value.is_binary() ||
-           (value.is_number_float() && !std::isfinite(value.template get<double>()));
+  return (... && (!Nullable<Ts> && !Tree<Ts> && !Duration<Ts> && !kIs<Ts, std::variant> &&
+                  !(Tagged<Ts> && kTag<Ts>.empty())));
+}
+
+template <typename... Ts>
+void read_variant(stream::Input& in, std::variant<Ts...>& value) {
+  const std::size_t start = stream::offset_of(in);
+  const auto read_as = [&](stream::Token token, std::string_view tag) {
+    return (... || (token_of<Ts>() == token && (Tagged<Ts> ? kTag<Ts> : "") == tag &&
+                    (value.template emplace<Ts>(read_new<Ts>(in)), true)));
   };
-  if (const auto path = find_scalar(document, document, is_lost)) {
-    argument_internal::refuse(
-        "JSON cannot hold a NaN, an infinity, binary data or the result of a failed parse; "
-        "replace the value at $" +
-        *path);
+  const stream::Token token = stream::next_token(in);
+  int count = 0;
+  if (token == stream::Token::kObject && (... || Tagged<Ts>)) {
+    each_member(in, [&](std::string_view tag) {
+      if (++count > 1 || !read_as(token, tag)) stream::refuse_value(in, start, "one alternative");
+    });
+  } else if (read_as(token, "") ||
+             (token == stream::Token::kInteger && read_as(stream::Token::kReal, ""))) {
+    return;
   }
-  return document.dump();
+  if (count == 0) stream::refuse_value(in, start, "one alternative");
+}
+
+// --- Ranges ---
+
+template <typename T>
+concept Growing = requires(T& range, std::ranges::range_value_t<T> element) {
+  range.clear();
+  range.insert(range.end(), std::move(element));
+};
+
+template <Range T>
+void read_range(stream::Input& in, T& range) {
+  using Element = std::ranges::range_value_t<T>;
+  if constexpr (Map<T>) {
+    range.clear();
+    if (ObjectMap<T> || stream::next_token(in) == stream::Token::kObject) {
+      if constexpr (std::is_constructible_v<typename T::key_type, std::string>) {
+        static_assert(!OneOf<typename T::key_type, std::string_view>, "a view would dangle");
+        return each_member(in, [&](std::string_view name) {
+          typename T::key_type key{std::string(name)};
+          range.emplace(std::move(key), read_new<typename T::mapped_type>(in));
+        });
+      }
+    }
+    each_element(in, [&] { range.insert(range.end(), read_new<Element>(in)); });
+  } else if constexpr (Growing<T>) {
+    range.clear();
+    each_element(in, [&] { range.insert(range.end(), read_new<Element>(in)); });
+  } else if constexpr (std::is_array_v<T> || requires { std::tuple_size<T>::value; }) {
+    read_fixed(in, std::size(range), [&](std::size_t at) { json_internal::read(in, range[at]); });
+  } else if constexpr (requires { range.resize(0); }) {
+    auto all = read_new<std::vector<Element>>(in);
+    range.resize(all.size());
+    std::ranges::move(all, std::ranges::begin(range));
+  } else {
+    static_assert(false, "a view could not be read back: use a container, such as std::vector");
+  }
+}
+
+template <Range T>
+void write_range(stream::Output& out, const T& range) {
+  std::vector<std::size_t> starts;
+  stream::open_container(out, ObjectMap<T> ? '{' : '[');
+  for (const auto& each : range) {
+    if constexpr (Unordered<T>) starts.push_back(out.text.size());
+    if constexpr (ObjectMap<T>) {
+      json_internal::write(out, each.first);
+      out.text += ':';
+      json_internal::write(out, each.second);
+    } else {
+      json_internal::write<std::ranges::range_value_t<const T>>(out, each);
+    }
+    out.text += ',';
+  }
+  // Equal values must give equal text.
+  if constexpr (Unordered<T>) stream::sort_parts(out, starts);
+  stream::close_container(out, ObjectMap<T> ? '}' : ']');
+}
+
+// --- Any type ---
+
+template <typename T>
+inline constexpr stream::Wide kLeast = std::numeric_limits<T>::min();
+template <typename T>
+inline constexpr stream::Wide kMost = std::numeric_limits<T>::max();
+
+// In nanoseconds. It is 0 unless the duration counts whole units of that kind.
+template <Duration T>
+inline constexpr stream::Wide kUnit =
+    std::is_integral_v<typename T::rep> && std::nano::den % T::period::den == 0
+        ? stream::Wide{T::period::num} * (std::nano::den / T::period::den)
+        : 0;
+using Milliseconds = std::chrono::duration<double, std::milli>;
+
+template <typename T>
+void read(stream::Input& in, T& value) {
+  const auto copy_to_array = [&](std::size_t start, std::string_view bytes, bool fits,
+                                 void* array) {
+    if (!fits) stream::refuse_value(in, start, "another length");
+    std::memcpy(std::memset(array, 0, sizeof value), bytes.data(), bytes.size());
+  };
+  if constexpr (Custom<T> || kIs<T, std::pair>) {
+    value = read_new<T>(in);
+  } else if constexpr (Tree<T>) {
+    read_tree(in, value);
+  } else if constexpr (Nullable<T>) {
+    using Held = std::remove_cvref_t<decltype(*value)>;
+    if (stream::read_null(in)) {
+      value.reset();
+    } else if constexpr (kIs<T, std::optional>) {
+      value.emplace(read_new<Held>(in));
+    } else {
+      value = std::make_unique<Held>(read_new<Held>(in));
+    }
+  } else if constexpr (Null<T>) {
+    if (!stream::read_null(in)) stream::refuse_value(in, stream::offset_of(in), "null");
+  } else if constexpr (std::is_same_v<T, bool>) {
+    value = stream::read_bool(in);
+  } else if constexpr (std::is_integral_v<T>) {
+    value = static_cast<T>(stream::read_integer(in, kLeast<T>, kMost<T>));
+  } else if constexpr (std::is_floating_point_v<T>) {
+    value =
+        std::is_same_v<T, float> ? stream::read_float(in) : static_cast<T>(stream::read_double(in));
+  } else if constexpr (std::is_enum_v<T>) {
+    using Number = std::underlying_type_t<T>;
+    value = static_cast<T>(kEnumerators<T>.empty()
+                               ? stream::read_integer(in, kLeast<Number>, kMost<Number>)
+                               : stream::read_enumerator(in, kEnumerators<T>));
+  } else if constexpr (String<T> && std::is_array_v<T>) {
+    const std::size_t start = stream::offset_of(in);
+    const std::string_view text = stream::read_string(in);
+    copy_to_array(start, text, text.size() <= sizeof value && !text.contains('\0'), value);
+  } else if constexpr (String<T>) {
+    constexpr bool kOwns = requires { value.assign(stream::read_string(in)); };
+    static_assert(kOwns, "a view would dangle: read a std::string");
+    if constexpr (kOwns) value.assign(stream::read_string(in));
+  } else if constexpr (std::is_same_v<T, Time>) {
+    constexpr auto kCount = [](Time time) { return (time - Time()).count(); };
+    value = Time::Point(std::chrono::milliseconds(static_cast<int64_t>(stream::read_time(
+        in, kUnit<Time::Point::duration>, kCount(Time::min()), kCount(Time::max())))));
+  } else if constexpr (TimePoint<T>) {
+    using Count = typename T::rep;
+    value = T(typename T::duration(static_cast<Count>(
+        stream::read_time(in, kUnit<typename T::duration>, kLeast<Count>, kMost<Count>))));
+  } else if constexpr (Duration<T>) {
+    using Count = typename T::rep;
+    if constexpr (kUnit<T> != 0) {
+      value =
+          T(static_cast<Count>(stream::read_duration(in, kUnit<T>, kLeast<Count>, kMost<Count>)));
+    } else if constexpr (std::is_integral_v<Count>) {
+      value = std::chrono::round<T>(Milliseconds(stream::read_double(in)));
+    } else {
+      value = Milliseconds(stream::read_double(in));
+    }
+  } else if constexpr (Bytes<T> && !std::ranges::view<T>) {
+    const std::size_t start = stream::offset_of(in);
+    const std::string_view bytes = stream::read_bytes(in);
+    if constexpr (Growing<T>) {
+      const auto* const first = reinterpret_cast<const std::byte*>(bytes.data());
+      value.assign(first, first + bytes.size());
+    } else {
+      copy_to_array(start, bytes, bytes.size() == sizeof value, std::data(value));
+    }
+  } else if constexpr (Range<T>) {
+    read_range(in, value);
+  } else if constexpr (Tuple<T>) {
+    read_fixed(in, std::tuple_size_v<T>, [&](std::size_t at) {
+      std::apply(
+          [&](auto&... parts) { (..., (at-- == 0 ? json_internal::read(in, parts) : void())); },
+          value);
+    });
+  } else if constexpr (kIs<T, std::variant>) {
+    read_variant(in, value);
+  } else if constexpr (Plain<T>) {
+    stream::read_struct(in, members_of<T>(), &value);
+  } else {
+    static_assert(false, "this type has no JSON form");
+  }
+}
+
+template <typename T>
+void write(stream::Output& out, const T& value) {
+  if constexpr (Custom<T>) {
+    write_custom(out, value);
+  } else if constexpr (Tree<T>) {
+    write_tree(out, value);
+  } else if constexpr (Nullable<T>) {
+    value ? json_internal::write(out, *value) : json_internal::write(out, nullptr);
+  } else if constexpr (Null<T>) {
+    out.text += "null";
+  } else if constexpr (std::is_same_v<T, bool>) {
+    out.text += value ? "true" : "false";
+  } else if constexpr (std::is_integral_v<T>) {
+    stream::write_integer(out, value);
+  } else if constexpr (std::is_floating_point_v<T>) {
+    static_assert(sizeof(T) <= sizeof(double),
+                  "a long double would lose digits: cast it to double");
+    stream::write_double(out, static_cast<double>(value));
+  } else if constexpr (std::is_enum_v<T>) {
+    kEnumerators<T>.empty()
+        ? stream::write_integer(out, std::to_underlying(value))
+        : stream::write_enumerator(out, kEnumerators<T>, std::to_underlying(value));
+  } else if constexpr (String<T> && std::is_bounded_array_v<T>) {
+    stream::write_string(out, {value, std::ranges::find(value, '\0')});
+  } else if constexpr (String<T>) {
+    stream::write_string(out, argument_internal::Text(value));
+  } else if constexpr (std::is_same_v<T, Time>) {
+    json_internal::write(out, value.time_point());
+  } else if constexpr (TimePoint<T>) {
+    stream::write_time(out, value.time_since_epoch().count() * kUnit<typename T::duration>);
+  } else if constexpr (Duration<T>) {
+    if constexpr (kUnit<T> != 0) {
+      stream::write_duration(out, value.count() * kUnit<T>);
+    } else {
+      stream::write_double(out, Milliseconds(value).count());
+    }
+  } else if constexpr (Bytes<T>) {
+    stream::write_bytes(out, value);
+  } else if constexpr (Range<T>) {
+    write_range(out, value);
+  } else if constexpr (Tuple<T>) {
+    stream::open_container(out, '[');
+    std::apply(
+        [&](const auto&... parts) { (..., (json_internal::write(out, parts), out.text += ',')); },
+        value);
+    stream::close_container(out, ']');
+  } else if constexpr (kIs<T, std::variant>) {
+    static_assert(are_distinct(std::type_identity<T>()),
+                  "two alternatives of this variant could not be told apart: wrap one in a plain "
+                  "struct, which needs Ashlar::reflection");
+    std::visit(
+        [&]<typename Held>(const Held& held) {
+          if constexpr (Tagged<Held>) {
+            stream::open_container(out, '{');
+            stream::write_string(out, kTag<Held>);
+            out.text += ':';
+          }
+          json_internal::write(out, held);
+          if constexpr (Tagged<Held>) stream::close_container(out, '}');
+        },
+        value);
+  } else if constexpr (Plain<T>) {
+    stream::write_struct(out, members_of<T>(), &value);
+  } else {
+    static_assert(false, "this type has no JSON form");
+  }
+}
+
+// NOLINTEND(misc-no-recursion)
+
+[[noreturn]] inline void throw_out_of_memory() {
+  throw Error(Status::out_of_memory("no memory for a JSON document"));
 }
 
 // Throws kInvalidArgument for what JSON cannot hold, such as a NaN or a string that is not UTF-8.
 template <typename T>
-std::string text_of(const T& value) {
-  try {
-    constexpr bool kIsUnordered = std::is_same_v<T, nlohmann::json> || Struct<T>;
-    return dump<std::conditional_t<kIsUnordered, nlohmann::json, Json>>(value);
-  } catch (const std::bad_alloc&) {
-    throw Error(Status::out_of_memory("no memory for a JSON text"));
-  } catch (const Json::exception& error) {
-    argument_internal::refuse(std::string("cannot be written as JSON: ") + error.what());
-  }
+std::string text_of(const T& value) try {
+  stream::Output out;
+  json_internal::write(out, value);
+  return std::move(out.text);
+} catch (const std::bad_alloc&) {
+  throw_out_of_memory();
 }
-
-// --- Reading ---
-
-[[noreturn]] inline void refuse_stored(std::string_view key, const std::string& problem) {
-  argument_internal::refuse(std::string(key) + ": " + problem);
-}
-
-template <typename AnyJson>
-AnyJson parse(std::string_view key, std::string_view text) {
-  // The parser takes a zero byte for the end of the text.
-  if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos)
-    refuse_stored(key, "not JSON at offset " + std::to_string(zero) + ": a zero byte");
-  try {
-    return AnyJson::parse(text.begin(), text.end());
-  } catch (const Json::parse_error& error) {
-    const std::size_t offset = error.byte > 0 ? error.byte - 1 : 0;
-    refuse_stored(key, "not JSON at offset " + std::to_string(offset) + ": " + error.what());
-  } catch (const Json::exception& error) {
-    refuse_stored(key, std::string("not JSON: ") + error.what());
-  }
-}
-
-// Whether `read` differs from `stored`, and static_cast may have made one of the other.
-template <typename AnyJson>
-bool may_be_cast(const AnyJson& stored, const AnyJson& read) {
-  if (!stored.is_number() || !read.is_number()) return false;
-  const auto before = stored.template get<double>(), after = read.template get<double>();
-  if (read.is_number_float()) return !std::isfinite(after);
-  if (stored.is_number_float()) {
-    return before != after &&
-           (std::abs(before) > INT32_MAX || std::fmod(std::trunc(before) - after, 256) == 0);
-  }
-  const uint64_t lost = stored.template get<uint64_t>() - read.template get<uint64_t>();
-  return lost == 0 ? (before < 0) != (after < 0) : lost % 256 == 0;
-}
-
-// A conversion may also round, limit, reorder or ignore numbers on purpose. So this tries other
-// numbers in place of the stored one, and checks that T reads them as a cast would.
-template <typename AnyJson>
-bool behaves_as_cast(const AnyJson& stored, const AnyJson& read, const auto& reads_alike) {
-  if (!reads_alike(read)) return false;
-  if (!stored.is_number_float()) return !reads_alike(stored.template get<uint64_t>() ^ 1U);
-  const auto before = stored.template get<double>();
-  if (std::abs(before) > INT32_MAX) return !reads_alike(1);
-  return reads_alike(std::trunc(before) + std::copysign(0.9, before)) && !reads_alike(before + 2);
-}
-
-// nlohmann-json casts any number to the type of its member. To find a number that has changed, this
-// converts `value` back, and compares that with `stored`.
-template <typename T, typename AnyJson>
-std::optional<std::string> find_narrowed(AnyJson& stored, const T& value) {
-  const auto may_not_fit = [](const AnyJson& number, const AnyJson& /*same*/) {
-    return number.is_number() &&
-           (!number.is_number_unsigned() || number.template get<uint64_t>() > INT8_MAX);
-  };
-  const auto attempt = [](const auto& convert) -> std::optional<AnyJson> {
-    try {
-      return std::optional<AnyJson>(std::in_place, convert());
-    } catch (const std::exception&) {
-      return std::nullopt;
-    }
-  };
-  if (!find_scalar(stored, stored, may_not_fit)) return std::nullopt;
-  const std::optional<AnyJson> read = attempt([&]() -> const T& { return value; });
-  if (!read) return std::nullopt;
-  // A trial converts the whole document, and a search reads a whole array.
-  int trials_left = 16, searches_left = 256;
-  return find_scalar(stored, *read, [&](AnyJson& number, const AnyJson& counterpart) {
-    const auto reads_alike = [&](AnyJson other) {
-      std::swap(number, other);
-      const auto again = attempt([&] { return stored.template get<T>(); });
-      std::swap(number, other);
-      return again && *again == *read;
-    };
-    const auto is_cast = [&](const AnyJson& result) {
-      return may_be_cast(number, result) && trials_left-- > 0 &&
-             behaves_as_cast(number, result, reads_alike);
-    };
-    if (!counterpart.is_array()) return is_cast(counterpart);
-    return may_not_fit(number, number) && searches_left-- > 0 &&
-           std::find(counterpart.begin(), counterpart.end(), number) == counterpart.end() &&
-           std::any_of(counterpart.begin(), counterpart.end(), is_cast);
-  });
-}
-
-template <typename T>
-concept ReadsUnordered = !std::is_same_v<T, Json> && requires(T value) {
-  nlohmann::adl_serializer<T>::from_json(nlohmann::json(), value);
-};
 
 // Throws kInvalidArgument, with a message that starts with `key`, if the text does not fit T.
+// *is_partial tells whether the value may lack a part of the text.
 template <typename T>
-T value_of(std::string_view key, std::string_view text) {
-  static_assert(!std::is_same_v<T, std::string_view>, "a view would dangle: read a std::string");
-  using AnyJson = std::conditional_t<ReadsUnordered<T>, nlohmann::json, Json>;
-  try {
-    auto document = parse<AnyJson>(key, text);
-    if constexpr (std::is_same_v<T, AnyJson>) {
-      return document;
-    } else {
-      T value = document.template get<T>();
-      if constexpr (std::is_constructible_v<AnyJson, const T&>) {
-        if (const auto path = find_narrowed(document, value))
-          refuse_stored(key, "the number at $" + *path + " does not fit its C++ type");
-      }
-      return value;
-    }
-  } catch (const std::bad_alloc&) {
-    throw Error(Status::out_of_memory("no memory for a JSON document"));
-  } catch (const Json::exception& error) {
-    refuse_stored(key, error.what());
+T value_of(std::string_view key, std::string_view text, bool* is_partial = nullptr) try {
+  bool unused = false;
+  bool& has_left_out = is_partial != nullptr ? *is_partial : unused;
+  if constexpr (Custom<T> || kIs<T, std::pair>) {
+    std::optional<T> value;
+    const auto read_value = [](stream::Input& in, void* to) {
+      static_cast<std::optional<T>*>(to)->emplace(read_new<T>(in));
+    };
+    has_left_out = stream::read_document(key, text, read_value, &value);
+    return *std::move(value);  // NOLINT(bugprone-unchecked-optional-access)
+  } else {
+    T value{};
+    has_left_out = stream::read_document(key, text, read_erased<T>, &value);
+    return value;
   }
+} catch (const std::bad_alloc&) {
+  throw_out_of_memory();
 }
 
 }  // namespace json_internal

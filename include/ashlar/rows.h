@@ -14,8 +14,17 @@
 
 #include "ashlar/error.h"
 #include "ashlar/json_conversion.h"
+#include "ashlar/rewrite.h"
 
 namespace ashlar {
+namespace document_internal {
+
+struct RowContext {
+  std::string name{};  // for errors, where an entry has no key
+  std::shared_ptr<PartialReads> partial_reads{};
+};
+
+}  // namespace document_internal
 
 // The rows of a range or query, for one pass with `for` or std::views:
 //
@@ -28,8 +37,8 @@ namespace ashlar {
 // Threads:   one at a time.
 template <typename Row>
 class Rows : public std::ranges::view_base {
-  // `name` is for errors, where the entry has no key.
-  using Convert = Row (*)(const Entry& entry, std::string_view name);
+  using Context = document_internal::RowContext;
+  using Convert = Row (*)(const Entry& entry, const Context& context);
 
   struct Source : range_internal::Handle {
     explicit Source(const Handle& range) : Handle(range) {}
@@ -40,7 +49,7 @@ class Rows : public std::ranges::view_base {
     std::shared_ptr<Database> database;
     Source source;
     Convert convert;
-    std::string name;
+    Context context;
     bool has_tokens;
     std::optional<Row> row{};  // once it has been converted
     bool has_advanced = false;
@@ -60,7 +69,8 @@ class Rows : public std::ranges::view_base {
     Row& operator*() const {
       if (is_end()) throw Error(Status::invalid_argument("the range has no further row"));
       if (state_->row) return *state_->row;
-      return state_->row.emplace(state_->convert(state_->source.cursor()->entry(), state_->name));
+      return state_->row.emplace(
+          state_->convert(state_->source.cursor()->entry(), state_->context));
     }
     Row* operator->() const { return &**this; }
     Iterator& operator++() {
@@ -91,9 +101,9 @@ class Rows : public std::ranges::view_base {
   // `range` is from `database`.
   template <typename Range>
   Rows(std::shared_ptr<Database> database, const Range& range, Convert convert,
-       std::string_view name = {}) {
+       Context context = {}) {
     or_throw(range.status());
-    state_.reset(new State{std::move(database), Source(range), convert, std::string(name),
+    state_.reset(new State{std::move(database), Source(range), convert, std::move(context),
                            std::is_same_v<Range, DocumentRange>});
   }
 

@@ -88,6 +88,7 @@ class Transaction {
   // Text is a std::string_view or a path, Keys any range of texts, Flag a bool, and Integer an
   // int64_t.
   using Text = argument_internal::Text;
+  using FilterText = argument_internal::FilterText;
   using OptionalText = argument_internal::OptionalText;
   using Keys = argument_internal::Keys;
   using Flag = argument_internal::Flag;
@@ -135,11 +136,11 @@ class Transaction {
   // looked at count as read. What is written while a range of documents is open may be seen in it,
   // or not (docs/reference/QUERIES.md), but no document comes twice.
   // Behind the transaction's end a range may end in kInvalidArgument.
-  DocumentRange find(Text prefix, Text filter, const QueryOptions& options = {});
-  Result<Document> find_one(Text prefix, Text filter, const QueryOptions& options = {});
+  DocumentRange find(Text prefix, FilterText filter, const QueryOptions& options = {});
+  Result<Document> find_one(Text prefix, FilterText filter, const QueryOptions& options = {});
   Result<std::vector<ValueCount>> count_by(Text prefix, Text field, Text filter = {},
                                            const QueryOptions& options = {});
-  Result<uint64_t> count_where(Text prefix, Text filter, const QueryOptions& options = {});
+  Result<uint64_t> count_where(Text prefix, FilterText filter, const QueryOptions& options = {});
   JsonRange distinct(Text prefix, Text field, Text filter = {}, const QueryOptions& options = {});
   JsonRange group(Text prefix, const Grouping& grouping, Text filter = {},
                   const QueryOptions& options = {});

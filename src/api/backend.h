@@ -114,9 +114,10 @@ class TransactionBackend : public Backend, public std::enable_shared_from_this<T
   struct Usage {
     // Until the transaction ends, it keeps the database open.
     std::shared_ptr<UsageSink> sink;
-    Status failure;             // of a nested rollback, after which it must not commit
-    uint32_t depth = 0;         // of the innermost nested transaction
-    bool is_read_only = false;  // or the innermost nested transaction is
+    std::shared_ptr<void> partial_reads;  // of ashlar/rewrite.h
+    Status failure;                       // of a nested rollback, after which it must not commit
+    uint32_t depth = 0;                   // of the innermost nested transaction
+    bool is_read_only = false;            // or the innermost nested transaction is
     bool has_immediate_uniqueness = false;
     bool needs_disk = false;  // whatever its options say
   } usage;

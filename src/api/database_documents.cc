@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "document/json_path.h"
 #include "document/json_routes.h"
+#include "document/json_scalars.h"
 #include "document/json_text.h"
 #include "document/json_update.h"
 #include "filter/path_text.h"
@@ -80,6 +81,20 @@ Status add_change(const Update::Change& change, JsonUpdate* update) {
   return {};
 }
 
+// Whether the quick reader knows the text to be a document.
+bool is_plain_document(std::string_view text) {
+  return immediate::check_parse(text.size()).ok() && read_scalars(text, WantedScalars(), nullptr);
+}
+
+// The new text if the update only replaces the document, as modify() does, so that no tree is
+// needed.
+std::string whole_document(const Update& update) {
+  if (update.changes().size() != 1) return {};
+  const auto& [kind, path, json] = update.changes().front();
+  if (kind != Update::Kind::kSet || path != "$" || !is_plain_document(json)) return {};
+  return to_json(JsonValue::unparsed(json), KeptSpelling::kAll);
+}
+
 }  // namespace
 
 Result<std::string> text_at(std::string_view key, std::string_view value, std::string_view path) {
@@ -116,9 +131,14 @@ Status DocumentPatch::apply(std::string_view stored_key, TransactionState& state
   const Status found = state.get(stored_key, &value, &expires_at_ms);
   const bool is_insert = is_upsert && found.is(StatusCode::kNotFound);
   if (!is_insert) ASHLAR_TRY(found);
-  if (is_insert) value = "{}";
+  if (is_insert) {
+    value = "{}";
+    expires_at_ms = new_expires_at_ms;
+  }
+  if (!whole.empty() && is_plain_document(value))
+    return state.set_until(stored_key, whole, expires_at_ms);
   ASHLAR_TRY_ASSIGN(const std::string changed, changed_text(name, value, changes, is_insert));
-  return state.set_until(stored_key, changed, is_insert ? new_expires_at_ms : expires_at_ms);
+  return state.set_until(stored_key, whole.empty() ? changed : whole, expires_at_ms);
 }
 
 Result<std::string> Database::get_path(Text key, Text path, const ReadOptions& options) const {
@@ -137,9 +157,12 @@ Status api::EngineTransaction::update(Bytes key, const Update& update,
   ASHLAR_TRY(check_growth());
   ASHLAR_TRY(state_->usable());
   ASHLAR_TRY_ASSIGN(const uint64_t new_expires_at_ms, state_->expiry_of(options.ttl));
-  ASHLAR_TRY_ASSIGN(JsonUpdate changes, parse_changes(update));
-  const auto patch = std::make_shared<const DocumentPatch>(
-      DocumentPatch{std::string(key), std::move(changes), update.is_upsert(), new_expires_at_ms});
+  DocumentPatch parsed{
+      std::string(key), {}, update.is_upsert(), new_expires_at_ms, whole_document(update)};
+  if (parsed.whole.empty()) {
+    ASHLAR_TRY_ASSIGN(parsed.changes, parse_changes(update));
+  }
+  const auto patch = std::make_shared<const DocumentPatch>(std::move(parsed));
   const StoredKey stored(key);
   return state_->change_key(
       stored, [&] { return patch->apply(stored, *state_); },

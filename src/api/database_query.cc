@@ -52,7 +52,7 @@ JsonRange find_results(Backend& backend, const QueryCall& call, std::shared_ptr<
   return api::hand_out<JsonRange>(run_checked<api::results_of>(backend, call), std::move(lease));
 }
 
-Result<Document> find_first(Backend& backend, api::Bytes prefix, api::Bytes filter,
+Result<Document> find_first(Backend& backend, api::Bytes prefix, const FilterSource& filter,
                             QueryOptions options) {
   options.limit = 1;
   ASHLAR_TRY_ASSIGN(const auto found,
@@ -128,16 +128,17 @@ std::string range_internal::Handle::token() const {
 
 // --- Database -----------------------------------------------------------------------------------
 
-DocumentRange Database::find(Text prefix, Text filter, const QueryOptions& options) const {
+DocumentRange Database::find(Text prefix, FilterText filter, const QueryOptions& options) const {
   return find_all(*ChosenReader(*parts_, options.snapshot), {kFind, prefix, filter, &options},
                   DatabaseInternals::lease(*this));
 }
 
-Result<Document> Database::find_one(Text prefix, Text filter, const QueryOptions& options) const {
+Result<Document> Database::find_one(Text prefix, FilterText filter,
+                                    const QueryOptions& options) const {
   return find_first(*ChosenReader(*parts_, options.snapshot), prefix, filter, options);
 }
 
-Result<uint64_t> Database::count_where(Text prefix, Text filter,
+Result<uint64_t> Database::count_where(Text prefix, FilterText filter,
                                        const QueryOptions& options) const {
   return run_checked<&Backend::count_where>(*ChosenReader(*parts_, options.snapshot),
                                             {kCount, prefix, filter, &options});
@@ -183,15 +184,17 @@ Result<Explanation> Database::explain(Text prefix, Text filter, const QueryOptio
 
 // --- Transaction --------------------------------------------------------------------------------
 
-DocumentRange Transaction::find(Text prefix, Text filter, const QueryOptions& options) {
+DocumentRange Transaction::find(Text prefix, FilterText filter, const QueryOptions& options) {
   return find_all(query_source(*this, options), {kFind, prefix, filter, &options}, lease_of(*this));
 }
 
-Result<Document> Transaction::find_one(Text prefix, Text filter, const QueryOptions& options) {
+Result<Document> Transaction::find_one(Text prefix, FilterText filter,
+                                       const QueryOptions& options) {
   return find_first(query_source(*this, options), prefix, filter, options);
 }
 
-Result<uint64_t> Transaction::count_where(Text prefix, Text filter, const QueryOptions& options) {
+Result<uint64_t> Transaction::count_where(Text prefix, FilterText filter,
+                                          const QueryOptions& options) {
   return run_checked<&Backend::count_where>(query_source(*this, options),
                                             {kCount, prefix, filter, &options});
 }

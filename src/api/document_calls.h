@@ -27,6 +27,7 @@ struct DocumentPatch {
   JsonUpdate changes;
   bool is_upsert = false;
   uint64_t new_expires_at_ms = 0;  // of a document that it inserts
+  std::string whole{};  // if not empty, it stands for `changes`, and replaces the document
 };
 
 }  // namespace ashlar

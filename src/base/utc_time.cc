@@ -1,25 +1,39 @@
 #include "base/utc_time.h"
 
-#include <array>
+#include <algorithm>
+#include <charconv>
 #include <chrono>
-#include <cstdio>
-#include <ctime>
+#include <iterator>
 
 namespace ashlar {
 
 std::string utc_text(int64_t us, int decimals) {
-  const std::chrono::microseconds time(us);
-  const auto seconds = std::chrono::floor<std::chrono::seconds>(time);
-  const std::time_t whole = seconds.count();
-  std::tm parts{};
-  ::gmtime_r(&whole, &parts);  // cannot fail: the year of any such time fits an int
-  std::array<char, 96> text{};
-  const int length =
-      std::snprintf(text.data(), text.size(), "%04d-%02d-%02dT%02d:%02d:%02d.%06d",
-                    parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday, parts.tm_hour,
-                    parts.tm_min, parts.tm_sec, static_cast<int>((time - seconds).count()));
-  const int dropped = decimals == 0 ? 7 : 6 - decimals;
-  return std::string(text.data(), static_cast<std::size_t>(length - dropped)) + 'Z';
+  const std::chrono::sys_time time{std::chrono::microseconds(us)};
+  const auto day = std::chrono::floor<std::chrono::days>(time);
+  // std::chrono::year ends at 32767, but the calendar repeats.
+  constexpr std::chrono::days k400Years{146'097};
+  const int64_t cycles = day.time_since_epoch() / k400Years;
+  const std::chrono::year_month_day date(day - cycles * k400Years);
+  const std::chrono::hh_mm_ss clock(time - day);
+  char text[48];
+  char* end = text;
+  // snprintf() would take longer than the rest of writing a document.
+  const auto append = [&end](int64_t number, std::ptrdiff_t width, char separator) {
+    char digits[8];
+    char* const last = std::to_chars(digits, std::end(digits), number).ptr;
+    end = std::copy(digits, last, std::fill_n(end, width - (last - digits), '0'));
+    *end++ = separator;
+  };
+  append(static_cast<int>(date.year()) + 400 * cycles, 4, '-');
+  append(static_cast<unsigned>(date.month()), 2, '-');
+  append(static_cast<unsigned>(date.day()), 2, 'T');
+  append(clock.hours().count(), 2, ':');
+  append(clock.minutes().count(), 2, ':');
+  append(clock.seconds().count(), 2, '.');
+  append(clock.subseconds().count(), 6, 'Z');
+  end -= decimals == 0 ? 7 : 6 - decimals;
+  end[-1] = 'Z';
+  return {text, end};
 }
 
 }  // namespace ashlar

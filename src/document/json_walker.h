@@ -95,6 +95,7 @@ class JsonWalker {
   bool at_end() const { return at_ == end_; }
   char peek() const { return *at_; }
   const char* position() const { return at_; }
+  void advance(std::size_t bytes) { at_ += bytes; }
 
   bool take(char byte) {
     if (at_ == end_ || *at_ != byte) return false;

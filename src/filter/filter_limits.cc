@@ -95,6 +95,14 @@ bool add_steps(const FilterNode& filter, const JsonValue& document, std::size_t 
   return steps->of_conditions <= most;
 }
 
+Result<Filter> parse_within_budget(std::string_view text) {
+  ASHLAR_TRY(immediate::check_parse(kFilterCostPerByte * text.size()));
+  PatternBudget budget;  // NOLINT(misc-const-correctness): compiling patterns changes it
+  Result<Filter> filter = Filter::parse(text);
+  ASHLAR_TRY(budget.status());
+  return filter;
+}
+
 }  // namespace
 
 FilterSize filter_size(const FilterNode& filter) {
@@ -111,11 +119,9 @@ FilterSize filter_size(const FilterNode& filter) {
   return size;
 }
 
-Result<Filter> parse_limited_filter(std::string_view text) {
-  ASHLAR_TRY(immediate::check_parse(kFilterCostPerByte * text.size()));
-  PatternBudget budget;  // NOLINT(misc-const-correctness): compiling patterns changes it
-  Result<Filter> filter = Filter::parse(text);
-  ASHLAR_TRY(budget.status());
+Result<Filter> parse_limited_filter(const FilterSource& source) {
+  Result<Filter> filter =
+      source.tree() != nullptr ? Filter(*source.tree()) : parse_within_budget(source);
   if (!filter.ok() || filter_size(filter->root()).conditions <= kMaximumFilterConditions) {
     return filter;
   }

@@ -6,6 +6,7 @@
 
 #include "ashlar/result.h"
 #include "filter/filter.h"
+#include "filter/filter_source.h"
 
 namespace ashlar {
 
@@ -25,7 +26,7 @@ FilterSize filter_size(const FilterNode& filter);
 
 // Filter::parse() for a filter from a caller.
 //   kTooLarge  more than kMaximumFilterConditions, or beyond a PatternBudget.
-Result<Filter> parse_limited_filter(std::string_view text);
+Result<Filter> parse_limited_filter(const FilterSource& source);
 
 // To be called before matching. `size` is the filter's; `text_bytes` is the document's length.
 //   kTooLarge  matching might take more steps than a document may.

@@ -255,6 +255,14 @@ Result<FilterNodePtr> read_json_filter(const JsonValue& value) {
   return root;
 }
 
+Result<FilterNodePtr> read_json_condition(std::string_view field, std::string_view name,
+                                          const JsonValue& operand) {
+  const bool is_key = field == "$key";
+  ASHLAR_TRY_ASSIGN(const SingularPath path, parse_dotted_path(is_key ? "$" : field));
+  ASHLAR_TRY_ASSIGN(FilterNodePtr condition, read_operator(path, name, operand, JsonValue(), 0));
+  return is_key ? make_key_condition(condition) : std::move(condition);
+}
+
 Result<FilterNodePtr> parse_json_filter(std::string_view text) {
   if (text.size() > kMaximumFilterBytes) return Status::too_large("a filter of over 1 MiB");
   auto value = parse_json(text);

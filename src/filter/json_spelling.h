@@ -35,4 +35,8 @@ Result<FilterNodePtr> read_json_filter(const JsonValue& value);
 
 std::string write_json_filter(const FilterNode& filter);
 
+// One operator, such as $gt, on a field or on $key.
+Result<FilterNodePtr> read_json_condition(std::string_view field, std::string_view name,
+                                          const JsonValue& operand);
+
 }  // namespace ashlar

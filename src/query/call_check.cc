@@ -83,7 +83,7 @@ class Check {
 
   Status check_options(const QueryOptions& options) const {
     const bool writes = call_.writes();
-    if (writes && call_.filter.find_first_not_of(" \t\r\n") == std::string_view::npos)
+    if (writes && call_.filter.text().find_first_not_of(" \t\r\n") == std::string_view::npos)
       return refuse(
           "the filter of an update or deletion is missing; to match all documents, give \"{}\"");
     if (options.sort.empty() && !options.collation.empty())
@@ -107,7 +107,7 @@ class Check {
     if (const std::optional<std::string_view> stem = stem_of_pattern(prefix_)) {
       refusal = refuse_pattern(*stem);
       meant = *stem;
-    } else if (index_ == nullptr && call_.filter.empty() && looks_like_filter(prefix_)) {
+    } else if (index_ == nullptr && call_.filter.is_empty() && looks_like_filter(prefix_)) {
       // Keys such as tenant=7 have such prefixes, also for a tenant without documents.
       if (const std::size_t sign = prefix_.find('='); sign != std::string_view::npos) {
         ASHLAR_TRY_ASSIGN(const bool is_usual, finds(prefix_.substr(0, sign + 1), "{}"));

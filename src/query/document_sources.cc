@@ -285,9 +285,9 @@ class CoveredSource : public RowSource {
   const std::unique_ptr<RowSource> child_;
 };
 
-class FilterSource final : public RowSource, public Recycled<FilterSource> {
+class FilteringSource final : public RowSource, public Recycled<FilteringSource> {
  public:
-  FilterSource(PlanNode& node, const RunContext& context)
+  FilteringSource(PlanNode& node, const RunContext& context)
       : filter_(context.spec.filter),
         wanted_(context.wanted),
         moment_(context.moment),
@@ -406,7 +406,7 @@ std::unique_ptr<RowSource> make_covered(PlanNode& node, const RunContext& contex
   return std::make_unique<CoveredSource>(node, context);
 }
 std::unique_ptr<RowSource> make_filter(PlanNode& node, const RunContext& context) {
-  return std::make_unique<FilterSource>(node, context);
+  return std::make_unique<FilteringSource>(node, context);
 }
 std::unique_ptr<RowSource> make_limit(PlanNode& node, const RunContext& context) {
   return std::make_unique<LimitSource>(node, context);

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "ashlar/query.h"
+#include "filter/filter_source.h"
 
 namespace ashlar {
 
@@ -26,7 +27,7 @@ struct QueryCall {
 
   Kind kind = Kind::kFind;
   std::string_view prefix{};
-  std::string_view filter{};
+  FilterSource filter{};
   const QueryOptions* options = nullptr;
   std::string_view operand{};  // the field of kDistinct, or the update
   const Grouping* grouping = nullptr;

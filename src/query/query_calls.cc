@@ -27,7 +27,7 @@ namespace {
 constexpr std::string_view kLimitAdvice = "change fewer at a time, with a limit";
 
 // Only keys, whatever the caller's projection is.
-Result<QuerySpec> keys_spec(std::string_view prefix, std::string_view filter,
+Result<QuerySpec> keys_spec(std::string_view prefix, const FilterSource& filter,
                             const QueryOptions& options) {
   QueryOptions keys = options;
   keys.fields.clear();
@@ -132,8 +132,8 @@ Result<uint64_t> change_listed(TransactionState& transaction, Result<ListedChang
 
 }  // namespace
 
-DocumentRange find_documents(QueryMoment moment, std::string_view prefix, std::string_view filter,
-                             const QueryOptions& options) {
+DocumentRange find_documents(QueryMoment moment, std::string_view prefix,
+                             const FilterSource& filter, const QueryOptions& options) {
   auto spec = QuerySpec::make(prefix, filter, options);
   if (!spec.ok()) return DocumentRange(spec.status());
   if (auto lookup = try_index_lookup(*spec, moment)) return DocumentRange(std::move(lookup));
@@ -143,7 +143,7 @@ DocumentRange find_documents(QueryMoment moment, std::string_view prefix, std::s
 }
 
 Result<uint64_t> count_documents(QueryMoment moment, std::string_view prefix,
-                                 std::string_view filter, const QueryOptions& options) {
+                                 const FilterSource& filter, const QueryOptions& options) {
   ASHLAR_TRY_ASSIGN(QuerySpec spec, keys_spec(prefix, filter, options));
   if (!spec.after) spec.sort.clear();
   ASHLAR_TRY_ASSIGN(auto run, QueryRun::start(std::move(spec), std::move(moment)));

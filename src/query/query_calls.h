@@ -13,10 +13,10 @@
 namespace ashlar {
 
 // As in Database. Keys, prefixes and documents are the user's.
-DocumentRange find_documents(QueryMoment moment, std::string_view prefix, std::string_view filter,
-                             const QueryOptions& options);
+DocumentRange find_documents(QueryMoment moment, std::string_view prefix,
+                             const FilterSource& filter, const QueryOptions& options);
 Result<uint64_t> count_documents(QueryMoment moment, std::string_view prefix,
-                                 std::string_view filter, const QueryOptions& options);
+                                 const FilterSource& filter, const QueryOptions& options);
 JsonRange distinct_values(QueryMoment moment, std::string_view prefix, std::string_view field,
                           std::string_view filter, const QueryOptions& options);
 JsonRange group_documents(QueryMoment moment, std::string_view prefix, const Grouping& grouping,

@@ -74,7 +74,7 @@ bool lacks_sort_guard(const QueryOptions& options) {
   return std::ranges::any_of(options.sort, is_misread) && options.sort.back().path != kSortGuard;
 }
 
-Result<QuerySpec> QuerySpec::make(std::string_view prefix, std::string_view filter,
+Result<QuerySpec> QuerySpec::make(std::string_view prefix, const FilterSource& filter,
                                   const QueryOptions& options) {
   if (prefix.size() > kMaximumKeyBytes) {
     return Status::too_large("the prefix is longer than any key");

@@ -16,6 +16,7 @@
 #include "document/json_path.h"
 #include "filter/collation.h"
 #include "filter/filter.h"
+#include "filter/filter_source.h"
 #include "filter/path_text.h"
 #include "query/resume_token.h"
 #include "query/value_set.h"
@@ -89,7 +90,7 @@ struct QuerySpec {
   uint64_t fingerprint() const;
 
   //   kInvalidArgument  a filter, path, token or number in it is wrong.
-  static Result<QuerySpec> make(std::string_view prefix, std::string_view filter,
+  static Result<QuerySpec> make(std::string_view prefix, const FilterSource& filter,
                                 const QueryOptions& options);
 };
 

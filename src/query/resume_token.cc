@@ -40,6 +40,13 @@ void append_without_values(std::string_view filter, std::string* out) {
   }
 }
 
+void append_without_operands(const FilterNode& filter, std::string* out) {
+  out->push_back(static_cast<char>(filter.op));
+  for (const auto& step : filter.path.steps()) append_prefixed(out, step.name);
+  for (const FilterNodePtr& child : filter.children) append_without_operands(*child, out);
+  out->push_back(')');
+}
+
 }  // namespace
 
 std::string ResumePoint::to_text() const {
@@ -81,7 +88,7 @@ Result<ResumePoint> ResumePoint::parse(std::string_view text) {
   return point;
 }
 
-uint64_t shape_of_query(std::string_view prefix, std::string_view filter,
+uint64_t shape_of_query(std::string_view prefix, const FilterSource& filter,
                         const QueryOptions& options) {
   std::string text;
   append_prefixed(&text, prefix);
@@ -92,7 +99,11 @@ uint64_t shape_of_query(std::string_view prefix, std::string_view filter,
   if (lacks_sort_guard(options)) text.push_back('k');  // a token of 0.6.0 has another order
   if (!options.collation.empty())
     append_prefixed(&text, options.collation + Collation::ignoring_case().version());
-  append_without_values(filter, &text);
+  if (filter.tree() != nullptr) {
+    append_without_operands(**filter.tree(), &text);
+  } else {
+    append_without_values(filter, &text);
+  }
   return hash_key(text);
 }
 

@@ -8,6 +8,7 @@
 
 #include "ashlar/query.h"
 #include "ashlar/result.h"
+#include "filter/filter_source.h"
 
 namespace ashlar {
 
@@ -49,7 +50,7 @@ struct ResumePoint {
 
 // A hash of the prefix, the order and the filter's text without its values. A token continues any
 // query that has the same.
-uint64_t shape_of_query(std::string_view prefix, std::string_view filter,
+uint64_t shape_of_query(std::string_view prefix, const FilterSource& filter,
                         const QueryOptions& options);
 std::string with_shape(std::string token, uint64_t shape);
 

@@ -35,6 +35,9 @@ void collect_equalities(const FilterNode& filter, std::vector<Equality>* equalit
   } else if (filter.op == FilterOperator::kAll || filter.op == FilterOperator::kContains ||
              (filter.op == FilterOperator::kIn && filter.sorted.size() == 1)) {
     for (const JsonValue& value : filter.sorted) equalities->push_back({&filter.path, &value});
+  } else if (filter.op == FilterOperator::kIn && filter.sorted.size() == 2 &&
+             filter.sorted[0].kind() == JsonValue::Kind::kInt && filter.sorted[1].is_string()) {
+    equalities->push_back({&filter.path, &filter.sorted[1]});  // a C++ enumerator's number and name
   }
 }
 

@@ -16,7 +16,7 @@ OpenQuery::OpenQuery(std::unique_ptr<Cursor> rows, const QueryCall& call, Fetch 
     : rows_(std::move(rows)),
       fetch_(std::move(fetch)),
       prefix_(call.prefix),
-      filter_(call.filter),
+      filter_(call.filter.text()),
       options_(*call.options),
       rows_left_(call.has_groups() ? UINT64_MAX : options_.limit) {
   if (call.has_groups()) order_ = Order::kFixed;

@@ -52,7 +52,7 @@ Result<Words> query_words(std::string_view command, const QueryCall& call) {
   if (!options.after.empty() && !shows_documents) {
     return Status::unsupported("on a server, only find and explain take a resume token");
   }
-  Words words = {std::string(command), std::string(call.prefix), std::string(call.filter)};
+  Words words = {std::string(command), std::string(call.prefix), std::string(call.filter.text())};
   if (call.kind == kDistinct || call.kind == kUpdate || call.kind == kUpdateOne)
     words.emplace_back(call.operand);
   add_clause("PLAN", options.plan, &words);

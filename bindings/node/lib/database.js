@@ -144,6 +144,10 @@ class AshlarLevel extends Store {
     });
   }
 
+  modify(key, change, options) {
+    return this.transaction((transaction) => transaction.modify(key, change, options));
+  }
+
   outside() {
     if (this.status !== "opening") requireOpen(this);
     return outsideView(this, this);

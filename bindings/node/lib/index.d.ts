@@ -21,28 +21,24 @@ import {
   AbstractValueIteratorOptions,
   Transcoder,
 } from "abstract-level";
+import { Field, Filter, Instant, OrderedField, Tagged, Update } from "./fields.js";
+
+export { Field, Filter, Instant, OrderedField, Update };
 
 /** "disk" survives a power loss; "process" survives the end of the process. */
 export type Durability = "disk" | "process";
-/** Temporal's types by their tags, so that a program needs no declarations of Temporal. */
-type Tagged<Tag> = { readonly [Symbol.toStringTag]: Tag };
 /** Milliseconds, or a Temporal.Duration. */
 export type Duration = number | Tagged<"Temporal.Duration">;
-export type Instant = Date | Tagged<"Temporal.Instant" | "Temporal.ZonedDateTime">;
 export type Location = string | URL;
 /** The first bytes of the keys that a query or index covers. */
 export type Prefix = string | Uint8Array;
 /** A prefix, or options whose bounds a prefix may narrow. */
 type Range<Options> = Prefix | (Options & { prefix?: Prefix });
-/** Text such as "age > 30", or an object such as { age: { $gt: 30 } }. */
-export type Filter = string | object;
-/** A merge patch, or operators such as { $inc: { visits: 1 } }. */
-export type Update = string | object;
-/** "age", "-age" for descending order, or { age: -1 }. */
-export type OrderedField = string | Record<string, 1 | -1 | "asc" | "desc">;
 
 /** The database's value type, unless that is text or bytes: queries decode JSON in any case. */
 type Document<V> = unknown extends V ? any : [V] extends [string | Uint8Array] ? any : V;
+/** As NoInfer<V>, which would keep the members of a union together. */
+type Fixed<V> = [V][V extends unknown ? 0 : never];
 /** Can also be destructured as [key, value]. */
 export type Pair<K, V> = { key: K; value: V } & Iterable<any>;
 
@@ -117,8 +113,8 @@ export interface ChainedBatch<TDatabase, KDefault, VDefault>
   write(options?: AbstractChainedBatchWriteOptions & WriteOptions & TtlOptions): Promise<void>;
 }
 
-export interface QueryOptions {
-  sort?: OrderedField | OrderedField[] | undefined;
+export interface QueryOptions<T = any> {
+  sort?: OrderedField<T> | OrderedField<T>[] | undefined;
   limit?: number | undefined;
   skip?: number | undefined;
   /** Overrules the planner: "scan", "index NAME", "intersect NAME NAME", "union" or "keys". */
@@ -128,26 +124,26 @@ export interface QueryOptions {
   signal?: AbortSignal | undefined;
 }
 
-export interface ReadQueryOptions extends QueryOptions {
+export interface ReadQueryOptions<T = any> extends QueryOptions<T> {
   snapshot?: AbstractSnapshot | undefined;
 }
 
-export interface ExplainOptions extends ReadQueryOptions {
+export interface ExplainOptions<T = any> extends ReadQueryOptions<T> {
   /** Returns only these fields. An empty list gives {} for each document. */
-  fields?: string | string[] | undefined;
+  fields?: Field<T> | Field<T>[] | undefined;
   /** Returns all but these fields. */
-  without?: string | string[] | undefined;
+  without?: Field<T> | Field<T>[] | undefined;
   /** Continues after the page that returned this token. */
   after?: string | undefined;
 }
 
-export interface FindOptions<K, V> extends ExplainOptions {
+export interface FindOptions<K, V> extends ExplainOptions<Fixed<V>> {
   keyEncoding?: string | Transcoder.PartialEncoding<K> | undefined;
   /** The default is "json", whatever the database's encoding. */
   valueEncoding?: string | Transcoder.PartialDecoder<V> | undefined;
 }
 
-export interface UpdateWhereOptions extends QueryOptions {
+export interface UpdateWhereOptions<T = any> extends QueryOptions<T> {
   /** Inserts a document if none matches. */
   upsert?: boolean | undefined;
   upsertKey?: Prefix | undefined;
@@ -172,14 +168,14 @@ export interface Grouping {
   values?: Record<string, Aggregate> | undefined;
 }
 
-export interface IndexOptions {
+export interface IndexOptions<T = any> {
   prefix?: Prefix | undefined;
-  fields: OrderedField | OrderedField[];
+  fields: OrderedField<T> | OrderedField<T>[];
   unique?: boolean | undefined;
   /** Leaves out documents that have none of the fields. */
   sparse?: boolean | undefined;
   /** Indexes only the documents that match. */
-  where?: Filter | undefined;
+  where?: Filter<T> | undefined;
   /** The ICU locale that orders and compares strings. */
   collation?: string | undefined;
   /** False resolves once the build has started. */
@@ -347,37 +343,46 @@ declare class Store<KDefault, VDefault>
   getPath<T = any, K = KDefault>(
     key: K, path: string, options?: AbstractHasOptions<K>): Promise<T | undefined>;
   /** Changes one document atomically. Resolves to false if there is no such key. */
-  update<K = KDefault>(key: K, update: Update,
+  update<K = KDefault, V = Document<VDefault>>(key: K, update: Update<Fixed<V>>,
     options?: DelOptions<K> & TtlOptions & { upsert?: boolean }): Promise<boolean>;
+  /**
+   * Changes one document atomically, and keeps its TTL. The function changes its argument or returns
+   * a new value, and runs again after a conflict. Resolves to the result, or to undefined if there
+   * is no such key.
+   */
+  modify<V = Document<VDefault>, K = KDefault>(key: K, change: (document: Fixed<V>) => unknown,
+    options?: DelOptions<K>): Promise<V | undefined>;
   /** Counts keys, whatever their values. */
   count(prefix?: Prefix, options?: { snapshot?: AbstractSnapshot }): Promise<number>;
 
-  find<V = any, K = KDefault>(
-    prefix: Prefix, filter?: Filter,
+  /** A query's documents have the database's value type, unless it names another: find<Order>(). */
+  find<V = Document<VDefault>, K = KDefault>(prefix: Prefix, filter?: Filter<Fixed<V>>,
     options?: FindOptions<K, V>): AbstractIterator<typeof this, K, V>;
-  findOne<V = Document<VDefault>, K = KDefault>(prefix: Prefix, filter?: Filter,
+  findOne<V = Document<VDefault>, K = KDefault>(prefix: Prefix, filter?: Filter<Fixed<V>>,
     options?: Omit<FindOptions<K, V>, "limit">): Promise<Pair<K, V> | undefined>;
   /** Changes the first match atomically, and resolves to its new pair. */
-  updateOne<V = Document<VDefault>>(prefix: Prefix, filter: Filter, update: Update,
-    options?: Omit<UpdateWhereOptions, "limit" | "skip">): Promise<Pair<KDefault, V> | undefined>;
+  updateOne<V = Document<VDefault>>(prefix: Prefix, filter: Filter<Fixed<V>>,
+    update: Update<Fixed<V>>, options?: Omit<UpdateWhereOptions<Fixed<V>>, "limit" | "skip">):
+    Promise<Pair<KDefault, V> | undefined>;
   /** Counts the documents for each value of a field, or each element of its arrays. */
-  countBy<T = any>(prefix: Prefix, field: string, filter?: Filter,
-    options?: ReadQueryOptions): Promise<Map<T, number>>;
-  findPage<V = any, K = KDefault>(
-    prefix: Prefix, filter: Filter,
+  countBy<T = any, V = Document<VDefault>>(prefix: Prefix, field: Field<Fixed<V>>,
+    filter?: Filter<Fixed<V>>, options?: ReadQueryOptions): Promise<Map<T, number>>;
+  findPage<V = Document<VDefault>, K = KDefault>(prefix: Prefix, filter: Filter<Fixed<V>>,
     options: FindOptions<K, V> & { limit: number }): Promise<Page<K, V>>;
-  countWhere(prefix: Prefix, filter?: Filter, options?: ReadQueryOptions): Promise<number>;
-  distinct<T = any>(
-    prefix: Prefix, field: string, filter?: Filter, options?: ReadQueryOptions): Promise<T[]>;
-  group<T = any>(
-    prefix: Prefix, grouping: Grouping, filter?: Filter, options?: ReadQueryOptions): Promise<T[]>;
-  explain(prefix: Prefix, filter?: Filter, options?: ExplainOptions):
-    Promise<{ text: string; plan: any }>;
+  countWhere<V = Document<VDefault>>(prefix: Prefix, filter?: Filter<Fixed<V>>,
+    options?: ReadQueryOptions<Fixed<V>>): Promise<number>;
+  distinct<T = any, V = Document<VDefault>>(prefix: Prefix, field: Field<Fixed<V>>,
+    filter?: Filter<Fixed<V>>, options?: ReadQueryOptions): Promise<T[]>;
+  group<T = any, V = Document<VDefault>>(prefix: Prefix, grouping: Grouping,
+    filter?: Filter<Fixed<V>>, options?: ReadQueryOptions): Promise<T[]>;
+  explain<V = Document<VDefault>>(prefix: Prefix, filter?: Filter<Fixed<V>>,
+    options?: ExplainOptions<Fixed<V>>): Promise<{ text: string; plan: any }>;
   /** These change all matches, by default in one commit, and resolve to their number. */
-  updateWhere(prefix: Prefix, filter: Filter, update: Update,
-    options?: UpdateWhereOptions | BatchJobOptions): Promise<number>;
-  deleteWhere(
-    prefix: Prefix, filter: Filter, options?: QueryOptions | BatchJobOptions): Promise<number>;
+  updateWhere<V = Document<VDefault>>(prefix: Prefix, filter: Filter<Fixed<V>>,
+    update: Update<Fixed<V>>,
+    options?: UpdateWhereOptions<Fixed<V>> | BatchJobOptions): Promise<number>;
+  deleteWhere<V = Document<VDefault>>(prefix: Prefix, filter: Filter<Fixed<V>>,
+    options?: QueryOptions<Fixed<V>> | BatchJobOptions): Promise<number>;
 }
 
 export interface Transaction<KDefault = string, VDefault = string>
@@ -410,7 +415,8 @@ export declare class AshlarLevel<KDefault = string, VDefault = string>
   /** The commits of all writers, in order. Iterating waits for the next one. */
   changes<K = KDefault, V = VDefault>(options?: ChangeOptions<K, V>): ChangeFeed<K, V>;
 
-  createIndex(name: string, options: IndexOptions): Promise<void>;
+  createIndex<V = Document<VDefault>>(
+    name: string, options: IndexOptions<Fixed<V>>): Promise<void>;
   dropIndex(name: string): Promise<void>;
   rebuildIndex(name: string): Promise<void>;
   indexes(): Promise<IndexInfo[]>;

@@ -98,6 +98,8 @@ export function increment(source: Handle, onDisk: OnDisk, key: Bytes, delta: big
   ttl: number): Answer<bigint>;
 export function update(source: Handle, onDisk: OnDisk, key: Bytes, update: string,
   upsert: boolean, ttl: number): Answer<boolean>;
+export function rewrite(transaction: Handle, onDisk: OnDisk, key: Bytes, stored: string,
+  before: string, after: string): Answer<boolean>;
 export function getCollection(source: Handle, key: Bytes, asText: boolean): Answer<
   { type: 1 | 2 | 3 | 4; elements: { member: Bytes; value: Bytes; score: number }[] } | undefined>;
 export function ttl(source: Handle, key: Bytes): Answer<number | undefined>;

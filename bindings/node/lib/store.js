@@ -9,7 +9,7 @@ const { choice, durationOf, failure, instantOf, invalid, onDisk, text, textOrByt
 const { throwIfAborted, watchSignal } = require("./cursor");
 const { decodeStored } = require("./encodings");
 const { SyncIterator } = require("./iterators");
-const { parseJson } = require("./json");
+const { parseJson, toJson } = require("./json");
 const { Level, requireOpen, sourceOf, transactionOf, whenOpen } = require("./level");
 const { rangeOf } = require("./prefixes");
 const { Query, USES, groupingOf, updateText } = require("./query");
@@ -59,6 +59,27 @@ const PAIR_ITERATOR = { value() { return [this.key, this.value].values(); } };
 // The result of findOne() and updateOne(). It can also be destructured as [key, value].
 const pairOf = (key, value) =>
   Object.defineProperty({ key, value }, Symbol.iterator, PAIR_ITERATOR);
+
+function decodeDocument(text) {
+  try {
+    return parseJson(text);
+  } catch (cause) {
+    throw failure("LEVEL_DECODE_ERROR", "Could not decode the document", { cause });
+  }
+}
+
+const isContainer = (value) => typeof value === "object" && value !== null;
+const holds = (value, part) =>
+  value === part || (isContainer(value) && Object.values(value).some((each) => holds(each, part)));
+
+// The document that the function of modify() has made. An arrow function such as `doc => doc.n++`
+// also has a result, which is no document.
+function outcomeOf(document, result, before) {
+  if (!isContainer(document)) return result === undefined ? document : result;
+  if (!isContainer(result) || holds(document, result)) return document;
+  if (toJson(document) === before && Array.isArray(result) === Array.isArray(document)) return result;
+  throw invalid("the function of modify() must either change its argument or return a new document");
+}
 
 class Store extends Level {
   putSync(key, value, options) {
@@ -168,6 +189,21 @@ class Store extends Level {
   update(key, update, options) {
     return this.#write(native.update, key, options, () =>
       [updateText(update), Boolean(options?.upsert), ttlOf(options?.ttl)]);
+  }
+
+  // In a transaction, whose other calls may run while `change` does.
+  async modify(key, change, options) {
+    if (typeof change !== "function") throw invalid("modify() takes a function; update() takes a patch");
+    for (;;) {
+      const stored = await this.get(key, { keyEncoding: options?.keyEncoding, valueEncoding: "utf8" });
+      if (stored === undefined) return undefined;
+      const document = decodeDocument(stored);
+      const before = toJson(document);
+      const changed = outcomeOf(document, await change(document), before);
+      const after = toJson(changed);
+      if (after === before ||
+        await this.#write(native.rewrite, key, options, () => [stored, before, after])) return changed;
+    }
   }
 
   count(prefix = "", options) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "addon.h"
+#include "ashlar/rewrite.h"
 #include "keys.h"
 
 namespace ashlar::node {
@@ -319,6 +320,19 @@ napi_value update_document(const Call& call) {
   });
 }
 
+// (source, onDisk, key, and the three texts of rewritten_document()) -> false if the key no longer
+// holds the first text. The source is a transaction.
+napi_value rewrite_document(const Call& call) {
+  call.source().take_durability(call[1]);
+  return call.write([key = engine_key(call[2]), stored = call[3].bytes(), before = call[4].bytes(),
+                     after = call[5].bytes()](const Source& source) {
+    if (std::string now; !source.get(key, &now) || now != stored) return boolean_reply(false);
+    const std::string whole = require(rewritten_document(stored, before, after));
+    require(source.transaction->update(key, Update().set("$", whole)));
+    return boolean_reply(true);
+  });
+}
+
 // (source, key) -> milliseconds, Infinity without an expiry, or undefined without the key
 napi_value read_ttl(const Call& call) {
   return call.read(kGetQueue, [key = engine_key(call[1])](const Source& source) -> Reply {
@@ -377,6 +391,7 @@ std::span<const Export> key_exports() {
       {"compareAndSet", compare_and_set},
       {"getPath", get_path},
       {"update", update_document},
+      {"rewrite", rewrite_document},
       {"ttl", read_ttl},
       {"expire", expire_key},
       {"persist", persist_key},

@@ -202,3 +202,39 @@ withUsers("a change in batches can be stopped and resumed", async (db) => {
   assert.equal(await db.deleteWhere("d", "n = 2", { inBatches: true }), count);
   assert.equal(await db.count("d"), 0);
 });
+
+withUsers("modify keeps the TTL and the text of what it does not change", async (db) => {
+  const text = (n) => `{"price":0.10000000000000000001,"ratio":1.0,"n":${n}}`;
+  await db.put("k", text(1), { valueEncoding: "utf8", ttl: 3_600_000 });
+  assert.equal((await db.modify("k", (document) => document.n++)).n, 2);
+  await db.modify("k", async (document) => ({ ...document, n: 7 }));
+  assert.equal(await db.get("k", { valueEncoding: "utf8" }), text(7));
+  assert.ok(await db.ttl("k") < Infinity);
+  assert.equal(await db.modify("none", assert.fail), undefined);
+  await db.put("n", 1);
+  assert.equal(await db.modify("n", (n) => n + 1), 2);
+});
+
+withUsers("modify tells a new document from an arrow function's other results", async (db) => {
+  await db.put("k", { list: [{ a: 1 }], n: 1 });
+  for (const change of [(doc) => doc.list, (doc) => (doc.n ||= 5), (doc) => doc.list[0]]) {
+    assert.deepEqual(await db.modify("k", change), { list: [{ a: 1 }], n: 1 });
+  }
+  for (const change of [(doc) => doc.list.pop(), (doc) => doc.list.map(String), { n: 2 }]) {
+    await assert.rejects(db.modify("k", change), INVALID);
+  }
+  assert.deepEqual(await db.get("k"), { list: [{ a: 1 }], n: 1 });
+});
+
+withUsers("modify loses no concurrent change, also inside one transaction", async (db) => {
+  const ageMany = (store) => Promise.all(Array.from({ length: 20 },
+    () => store.modify("user:1", (user) => user.age++)));
+  await ageMany(db);
+  await db.transaction(ageMany);
+  await db.transaction(() => ageMany(db));
+  await assert.rejects(db.transaction(async () => {
+    await ageMany(db);
+    throw new Error("undone");
+  }), /undone/);
+  assert.equal((await db.get("user:1")).age, 90);
+});

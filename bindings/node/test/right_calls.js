@@ -11,6 +11,7 @@ const RIGHT_CALLS = {
   getPath: ["u:1", "age"], getCollection: ["none"], ttl: ["u:1"], count: ["u:"],
   put: ["u:1", WHERE], putSync: ["u:1", WHERE], add: ["u:", WHERE], insert: ["u:2", WHERE],
   compareAndSet: ["n", 5, 6], increment: ["n", 2], update: ["u:1", CHANGE], del: ["u:1"],
+  modify: ["u:1", (user) => user.age++],
   delSync: ["u:1"], expire: ["u:1", 100_000], persist: ["u:1"], batch: [[{ type: "put", key: "b", value: 1 }]],
   clear: [], outside: [], iterator: [], keys: [], values: [], entriesSync: [], sublevel: ["s"],
   find: ["u:", WHERE], findOne: ["u:", WHERE], findPage: ["u:", WHERE], explain: ["u:", WHERE],

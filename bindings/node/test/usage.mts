@@ -1,6 +1,8 @@
 // Must compile under tsc --strict, as an ES module and as CommonJS. It is not run.
 import type { AbstractLevel } from "abstract-level";
-import { AshlarLevel, makeKey, memory, open, restoreBackup, type Transaction } from "ashlar";
+import {
+  AshlarLevel, connect, makeKey, memory, open, restoreBackup, type Transaction,
+} from "ashlar";
 
 interface User {
   name: string;
@@ -24,11 +26,12 @@ export async function use(): Promise<unknown[]> {
   }
   const first: User | undefined = (await db.findOne("user:", { age: 1 }))?.value;
   const counts: Map<string, number> = await db.countBy("user:", "name");
-  const orders: Array<[string, { total: number }]> = await db.find("order:").all();
+  const orders: Array<[string, { total: number }]> = await db.find<any>("order:").all();
   // @ts-expect-error: an age is a number
   (await db.findOne("user:"))?.value.age.toUpperCase();
   const mixed = await open<string, User | { title: string }>("mixed");
-  const users: Array<[string, User]> = await mixed.find("user:").all();
+  const users: Array<[string, User]> = await mixed.find<User>("user:").all();
+  await mixed.countWhere("", { $or: [{ title: /a/ }, { age: 1 }] });
   for await (const [, found] of (await open("text")).find("user:")) found.any.thing();
   // @ts-expect-error: a User has no such member
   (await db.updateOne("user:", {}, { age: 2 }))?.value.nmae;
@@ -57,4 +60,50 @@ export async function use(): Promise<unknown[]> {
   await db.deleteWhere("user:");
   await db.deleteWhere("user:", {}, { inBatches: true, job: "all", progress: (n) => n.toFixed() });
   return [level, orders, users, first, counts, user, age, entries, groups, taken, bytes];
+}
+
+interface Parcel {
+  to: { city: string; zip?: number };
+  state: "created" | "delivered";
+  depot: number;
+  due: string;
+  tags: string[];
+  items: Array<{ sku: string; count: number }>;
+  labels: Record<string, string>;
+  parts?: Parcel[];
+}
+
+export async function useFields(): Promise<unknown[]> {
+  const db = await connect<string, Parcel>("parcels", { valueEncoding: "json" });
+  await db.createIndex("late", { fields: ["depot", "-due"], where: { state: "created" } });
+  const late = await db.find("parcel:", {
+    "depot": { $in: [7, 8] }, "due": { $lt: new Date() }, "state": { $ne: "delivered" },
+    "to.city": /^O/, "tags": "fragile", "items": { $elemMatch: { count: { $gt: 1 } } },
+    "items.0.sku": "a", "labels.colour": "red", "$or": [{ "to.zip": null }, { "parts.depot": 1 }],
+  }, { sort: ["-due", { "to.city": 1 }], fields: ["to.city"], limit: 20 }).all();
+  const city: string = late[0][1].to.city;
+  await db.update("parcel:1", { to: { zip: null }, state: "delivered" });
+  await db.updateWhere("parcel:", "depot = 7",
+    { $inc: { "items.$[].count": 1 }, $push: { tags: { $each: ["a"], $slice: -5 } } });
+  const changed: Parcel | undefined = await db.modify("parcel:1", (parcel) => parcel.depot++);
+
+  // @ts-expect-error: a misspelt field
+  db.find("parcel:", { depto: 7 });
+  // @ts-expect-error: a misspelt path
+  db.find("parcel:", { $or: [{ "to.ctiy": "Oslo" }] });
+  // @ts-expect-error: a depot is a number
+  await db.countWhere("parcel:", { depot: { $gt: "7" } });
+  // @ts-expect-error: there is no such state
+  await db.deleteWhere("parcel:", { state: "lost" });
+  // @ts-expect-error: a misspelt sort
+  await db.findPage("parcel:", {}, { sort: "-deu", limit: 1 });
+  // @ts-expect-error: a misspelt index
+  await db.createIndex("late", { fields: ["deu"] });
+  // @ts-expect-error: a city is no number
+  await db.update("parcel:1", { $inc: { "to.city": 1 } });
+  // @ts-expect-error: a misspelt member
+  await db.update("parcel:1", { to: { ctiy: "Oslo" } });
+  // @ts-expect-error: a misspelt member
+  await db.modify("parcel:1", (parcel) => parcel.depto++);
+  return [city, changed];
 }

@@ -206,6 +206,12 @@ class Documents(Store[str, Any]):
     get_path = joining(_documents.Documents.get_path)
     patch = joining(_documents.Documents.patch, "data")
 
+    async def modify(self, key: Key, change: Callable[[Any], object]) -> Any:
+        """As in the blocking interface. `change` is a plain function, and runs on a thread."""
+        store, runner = self._target()
+        return await runner.run(lambda: store.modify(key, change),
+                                writes="data" if runner.follows_cancelled else None)
+
     @functools.cached_property
     def raw(self) -> Store[bytes, bytes]:
         """The same data, with keys and values as bytes."""

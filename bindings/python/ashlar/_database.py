@@ -270,6 +270,9 @@ class Database(Documents):
             time.sleep(pause)  # gevent lets other greenlets run meanwhile
             attempt = self._begin_attempt(options, attempt)
 
+    def modify(self, key: Key, change: Callable[[Any], object]) -> Any:
+        return self.transact(lambda transaction: transaction.modify(key, change))
+
     def snapshot(self) -> Snapshot:
         snapshot = Snapshot()
         snapshot._stores_decimals_as_text = self._stores_decimals_as_text

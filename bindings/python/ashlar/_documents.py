@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import collections
 import functools
+import numbers
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from ._errors import InvalidArgumentError
+from ._errors import InvalidArgumentError, NotFoundError
 from ._native import Cursor
 from ._records import Explanation, Pair
 from ._store import Store
@@ -54,6 +55,16 @@ def hashable(value: Any) -> Any:
     if isinstance(value, dict):
         return tuple((name, hashable(value[name])) for name in sorted(value))
     return tuple(map(hashable, value)) if isinstance(value, list) else value
+
+
+def is_scalar(value: object) -> bool:
+    return value is None or isinstance(value, (str, numbers.Number))
+
+
+def holds(value: Any, part: object) -> bool:
+    """A lambda such as `d.setdefault("tags", [])` returns a part of the document, not a new one."""
+    parts = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
+    return value is part or any(holds(each, part) for each in parts)
 
 
 def changing_query(prefix: Key, where: Filter | None, sort: Order | None, limit: int | None,
@@ -228,3 +239,26 @@ class Documents(Store[str, Any]):
         With `upsert`, an absent key counts as {}, and gets the `ttl`.
         """
         self._patch(key, update, flag("upsert", upsert), ttl)
+
+    def modify(self, key: Key, change: Callable[[Any], object]) -> Any:
+        """Change one document atomically, keep its TTL, and return it.
+
+        `change` alters its argument, or returns a new value. After a conflict it runs again.
+        """
+        if not callable(change):
+            raise TypeError("modify() takes a function; patch() takes a dict")
+        stored, document = self._read(key)
+        if stored is None:
+            raise NotFoundError(f"no such key: {key!r}")
+        before = self._encode(document)
+        result = change(document)
+        if result is not None and is_scalar(document):
+            document = result
+        elif not is_scalar(result) and not holds(document, result):
+            if self._encode(document) != before or type(result) is not type(document):
+                raise TypeError("the function of modify() must either change its argument, or "
+                                f"return a new {type(document).__name__}")
+            document = result
+        if (after := self._encode(document)) != before:
+            self._rewrite(key, stored, before, after)
+        return document

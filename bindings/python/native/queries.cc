@@ -1,5 +1,6 @@
 // The methods of Handle that query and change JSON documents.
 #include "ashlar/batch_job.h"
+#include "ashlar/rewrite.h"
 #include "convert.h"
 #include "handle.h"
 #include "iterator.h"
@@ -213,6 +214,18 @@ Ref patch(PyObject* self, PyObject* arguments) {
   return Ref::none();
 }
 
+// Takes a key and the three texts of rewritten_document().
+Ref rewrite(PyObject* self, PyObject* arguments) {
+  PyObject *key_object, *stored, *before, *after;
+  parse(arguments, "OSSS", &key_object, &stored, &before, &after);
+  const std::string key = to_string(key_object);
+  Update update;
+  update.set("$", check(rewritten_document(view_of_bytes(stored), view_of_bytes(before),
+                                           view_of_bytes(after))));
+  check(handle_of(self).write_briefly([&](auto& in) { return in.update(key, update); }));
+  return Ref::none();
+}
+
 Ref make_id(PyObject* /*module*/, PyObject* /*none*/) {
   return make_str(new_id());
 }
@@ -259,6 +272,7 @@ Methods query_methods() {
       method<explain>("_explain", METH_O),
       method<get_path>("_get_path"),
       method<patch>("_patch"),
+      method<rewrite>("_rewrite"),
   };
 }
 

@@ -21,7 +21,7 @@ LANGUAGES = {"python": (runners.python, FOLDER, True),
              "c": (runners.c, runners.NATIVE_RUNNER, False),
              "cli": (runners.cli, runners.PROGRAM, False)}
 # Python composes these of calls that have cases.
-COMPOSED = {"batch", "clear", "pop", "raw", "setdefault", "update", "values"}
+COMPOSED = {"batch", "clear", "modify", "pop", "raw", "setdefault", "update", "values"}
 # Only a server writes what it reads; test_keys.py has its cases.
 WITHOUT_CASES = {"get_collection"}
 

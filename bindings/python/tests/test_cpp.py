@@ -6,6 +6,7 @@ from support import BUILD, run
 from targets import Target
 
 PROGRAMS = {"application_header_test": ["--gtest_filter=Documents.*"],
+            "plain_structs_test": ["--gtest_filter=Structs.*"],
             "threaded_tests": ["--gtest_filter=Each/Lifetimes.*/2"]}
 
 

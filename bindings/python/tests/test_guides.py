@@ -28,7 +28,7 @@ def run_cpp(source, folder):
     if os.environ.get("LD_PRELOAD"):
         pytest.skip("the example is not linked with a sanitizer")
     (folder / "main.cc").write_text(source)
-    run("g++", "-std=c++23", "-Wall", "-Werror", f"-I{ROOT}/include", "main.cc",
+    run("g++", "-std=c++26", "-freflection", "-Wall", "-Werror", f"-I{ROOT}/include", "main.cc",
         built("libashlar.so"), f"-Wl,-rpath,{BUILD}", cwd=folder)
     return run(folder / "a.out", cwd=folder)
 
