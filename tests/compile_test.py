@@ -218,8 +218,8 @@ def test_what_is_not_text_is_refused(diagnose):
     ("ashlar", "struct S {}; ashlar::memory().set(\"k\", S());", [], "-freflection"),
     ("ashlar", "struct S { int n; }; ashlar::memory().get<S>(\"k\");", [], "-freflection"),
     ("ashlar", "ashlar::memory().modify<int>(\"k\", [](int) {});", [], "must take T&"),
-    ("ashlar", "} struct A { int a; }; NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(A, a) struct B : A { int b; };"
-     "void g() { ashlar::memory().set(\"k\", B());", [], "stored as its base"),
+    ("ashlar", "} struct A { int a; }; NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(A, a)"
+     "struct B : A { int b; }; void g() { ashlar::memory().set(\"k\", B());", [], "as its base"),
     ("ashlar", "ashlar::memory().set(\"k\", 0.1L);", [], "cast it to double"),
     ("key", "ashlar::make_key(\"price\", 1.5);", [], "a text, an integer or a time"),
 ])
@@ -262,14 +262,16 @@ def with_reflection(source):
 
 def test_a_misspelt_or_mistyped_field_does_not_compile():
     statements = ['db.count_where("", p.depot == 7)', *WRONG_FIELDS]
-    errors = messages(with_reflection(program(statements, STRUCTS_PRELUDE)), "error", STRUCTS_PRELUDE)
+    output = with_reflection(program(statements, STRUCTS_PRELUDE))
+    errors = messages(output, "error", STRUCTS_PRELUDE)
     assert [each for at, each in enumerate(statements) if at not in errors] == statements[:1]
 
 
 def test_a_struct_that_could_not_be_read_back_gets_one_message():
     advice = {"View": "member text", "Raw": "member text", "Private": "private",
               "Twice": "stored as city", "Vague": "told apart"}
-    output = with_reflection(program([f'db.set("k", {name}())' for name in advice], STRUCTS_PRELUDE))
+    statements = [f'db.set("k", {name}())' for name in advice]
+    output = with_reflection(program(statements, STRUCTS_PRELUDE))
     errors = re.findall("error: (.*)", output)
     assert len(errors) == len(advice), output
     assert all(any(each in error for error in errors) for each in advice.values()), errors

@@ -49,18 +49,18 @@ int rank_of(const JsonValue::Member& member) {
 
 // Pairs nothing if two elements of either array have one value in that member.
 Origins pair_by_member(const Elements& from, const Elements& to, std::string_view name) {
-  const Origins none(to.size(), kNoOrigin);
+  const auto none = [&] { return Origins(to.size(), kNoOrigin); };
   std::map<std::string, std::size_t> positions;
   for (std::size_t at = 0; at < from.size(); ++at) {
     const JsonValue* const member = part_of(from[at], name);
-    if (member != nullptr && !positions.emplace(identity_of(*member), at).second) return none;
+    if (member != nullptr && !positions.emplace(identity_of(*member), at).second) return none();
   }
-  Origins origins = none;
+  Origins origins = none();
   for (std::size_t at = 0; at < to.size(); ++at) {
     const JsonValue* const member = part_of(to[at], name);
     const auto found = member != nullptr ? positions.find(identity_of(*member)) : positions.end();
     if (found == positions.end()) continue;
-    if (found->second == kNoOrigin) return none;
+    if (found->second == kNoOrigin) return none();
     origins[at] = std::exchange(found->second, kNoOrigin);
   }
   return origins;

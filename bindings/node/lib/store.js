@@ -60,9 +60,9 @@ const PAIR_ITERATOR = { value() { return [this.key, this.value].values(); } };
 const pairOf = (key, value) =>
   Object.defineProperty({ key, value }, Symbol.iterator, PAIR_ITERATOR);
 
-function decodeDocument(text) {
+function decodeDocument(stored) {
   try {
-    return parseJson(text);
+    return parseJson(stored);
   } catch (cause) {
     throw failure("LEVEL_DECODE_ERROR", "Could not decode the document", { cause });
   }

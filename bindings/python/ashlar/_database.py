@@ -271,7 +271,10 @@ class Database(Documents):
             attempt = self._begin_attempt(options, attempt)
 
     def modify(self, key: Key, change: Callable[[Any], object]) -> Any:
-        return self.transact(lambda transaction: transaction.modify(key, change))
+        def body(transaction: Transaction) -> Any:
+            return transaction.modify(key, change)
+
+        return self.transact(body)
 
     def snapshot(self) -> Snapshot:
         snapshot = Snapshot()
