@@ -49,14 +49,16 @@ TEST_F(QueryShortcuts, LookupsAndPagesAreThoseOfThePlan) {
   ASSERT_OK(db_->create_index("by_mail", {.prefix = "u", .fields = {"mail"}, .unique = true}));
   ASSERT_OK(db_->create_index("by_pair", {.prefix = "u", .fields = {"a", "-b"}, .unique = true}));
   ASSERT_OK(db_->create_index("by_city", {.prefix = "u", .fields = {"city", "score"}}));
+  ASSERT_OK(db_->create_index(
+      "by_name", {.prefix = "u", .fields = {"name"}, .unique = true, .collation = "nocase"}));
   const auto text = [](uint64_t number) { return std::to_string(number); };
   for (uint64_t n = 0; n < 1200; ++n) {
     const std::string mail =
         n % 5 == 0 ? "[\"m" + text(n) + "\",-" + text(n + 1) + "]" : "\"m" + text(n) + '"';
     ASSERT_OK(db_->set("u" + text(n % 2) + ':' + text(n),
-                       R"({"mail":)" + mail + R"(,"a":)" + text(n / 10) + R"(,"b":)" +
-                           text(n % 10) + R"(,"city":)" + text(random.below(8)) + R"(,"score":)" +
-                           text(random.below(n % 3 == 0 ? 2 : 100)) + '}'));
+                       R"({"mail":)" + mail + R"(,"name":)" + mail + R"(,"a":)" + text(n / 10) +
+                           R"(,"b":)" + text(n % 10) + R"(,"city":)" + text(random.below(8)) +
+                           R"(,"score":)" + text(random.below(n % 3 == 0 ? 2 : 100)) + '}'));
     if (n == 1000) ASSERT_OK(db_->compact());
   }
   for (int round = 0; round < 20; ++round) {
@@ -64,6 +66,8 @@ TEST_F(QueryShortcuts, LookupsAndPagesAreThoseOfThePlan) {
     const std::string prefix = random.one_in(4) ? "u1" : "u";
     const std::string city = "city = " + text(random.below(9));
     compare(prefix, "mail = \"m" + n + '"', {.limit = random.one_in(2) ? 1 : UINT64_MAX});
+    compare(prefix, R"({"name": {"$ieq": "M)" + n + "\"}}", {});
+    compare(prefix, "name = \"M" + n + '"', {});
     compare(prefix, R"({"mail": {"$in": [-)" + n + "]}}", {});
     compare(prefix, R"({"b": 3.0, "a": )" + text(random.below(130)) + '}', {});
     compare(prefix, "a = 1 and a = " + text(random.below(3)), {});
@@ -73,6 +77,13 @@ TEST_F(QueryShortcuts, LookupsAndPagesAreThoseOfThePlan) {
     compare(prefix, city + " and score < 2", {.sort = {"-score"}, .limit = random.between(1, 4)});
     compare(prefix, "", {.sort = {"city", "score"}, .limit = random.between(1, 40)});
   }
+}
+
+TEST_F(QueryShortcuts, ALookupThatIgnoresCaseHeedsAccents) {
+  ASSERT_OK(
+      db_->create_index("i", {.fields = {"name"}, .unique = true, .collation = "und-u-ks-level1"}));
+  ASSERT_OK(db_->set("k", R"({"name":"Zo\u00eb"})"));
+  EXPECT_CODE(db_->find_one("", R"({"name": {"$ieq": "zoe"}})"), kNotFound);
 }
 
 TEST_F(QueryShortcuts, AFilterThatSeldomMatchesStillChecksWholeDocuments) {

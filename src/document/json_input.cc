@@ -29,6 +29,7 @@ class Input : public JsonWalker {
  public:
   Input(std::string_view key, std::string_view text) : JsonWalker(text), key_(key), text_(text) {}
 
+  using JsonWalker::advance;
   using JsonWalker::at_end;
   using JsonWalker::NumberText;
   using JsonWalker::pass_blanks;
@@ -93,6 +94,23 @@ class Input : public JsonWalker {
     NumberText found;
     if (!take_number(&found)) refuse(start, need);
     return found;
+  }
+
+  // The next value and the length of its text, if it is an integer of up to 18 digits. Otherwise
+  // the length is 0.
+  [[gnu::always_inline]] std::pair<int64_t, std::size_t> short_integer() const {
+    const char* const end = text_.end();
+    const bool is_negative = position() != end && *position() == '-';
+    const char* const first = position() + (is_negative ? 1 : 0);
+    const char* at = first;
+    uint64_t value = 0;
+    for (; at != end && json_walker_internal::is_digit(*at); ++at)
+      value = value * 10 + static_cast<unsigned>(*at - '0');
+    if (at == first || at - first > std::numeric_limits<int64_t>::digits10 ||
+        (*first == '0' && at - first > 1) ||
+        (at != end && (*at == '.' || *at == 'e' || *at == 'E')))
+      return {};
+    return {static_cast<int64_t>(is_negative ? 0 - value : value), at - position()};
   }
 
   [[gnu::always_inline]] std::string_view string(std::string_view need) {
@@ -188,21 +206,6 @@ std::optional<Wide> scaled_integer(std::string_view text, int shift) {
   return number.negative ? -value : value;
 }
 
-bool is_short_integer(const Input::NumberText& number) {
-  return number.is_integer && number.digits <= std::numeric_limits<int64_t>::digits10;
-}
-
-[[gnu::always_inline]] inline int64_t short_integer(const Input::NumberText& number) {
-  int64_t value = 0;
-  for (const char* digit = number.text.end() - number.digits; digit != number.text.end(); ++digit)
-    value = value * 10 + (*digit - '0');
-  return number.text.front() == '-' ? -value : value;
-}
-
-std::optional<Wide> integer_of(const Input::NumberText& number) {
-  return is_short_integer(number) ? short_integer(number) : scaled_integer(number.text, 0);
-}
-
 // Whether writing the double would give the number back. Programs print fractions with up to 17
 // digits, of which the last may be arbitrary.
 bool keeps_digits(const Input::NumberText& number, double value) {
@@ -224,7 +227,8 @@ std::optional<double> double_of(const Input::NumberText& number) {
   return error == std::errc() && keeps_digits(number, value) ? std::optional(value) : std::nullopt;
 }
 
-[[gnu::noinline]] Wide unusual_integer(Input& in, std::string_view text, Wide least, Wide most) {
+[[gnu::noinline]] Wide unusual_integer(Input& in, Wide least, Wide most) {
+  const std::string_view text = in.number("an integer").text;
   const std::optional<Wide> value = scaled_integer(text, 0);
   if (value && *value >= least && *value <= most) return *value;
   in.refuse(in.offset() - text.size(), "an integer from " +
@@ -284,11 +288,11 @@ bool read_bool(Input& in) {
 }
 
 Wide read_integer(Input& in, Wide least, Wide most) {
-  const Input::NumberText number = in.number("an integer");
-  if (is_short_integer(number)) {
-    if (const int64_t value = short_integer(number); value >= least && value <= most) return value;
+  if (const auto [value, size] = in.short_integer(); size != 0 && value >= least && value <= most) {
+    in.advance(size);
+    return value;
   }
-  return unusual_integer(in, number.text, least, most);
+  return unusual_integer(in, least, most);
 }
 
 double read_double(Input& in) {
@@ -309,8 +313,13 @@ float read_float(Input& in) {
 }
 
 Number read_number(Input& in) {
+  if (const auto [value, size] = in.short_integer(); size != 0) {
+    in.advance(size);
+    return {Number::Kind::kInteger, value, 0};
+  }
   const Input::NumberText number = in.number("a number");
-  const std::optional<Wide> integer = number.is_integer ? integer_of(number) : std::nullopt;
+  const std::optional<Wide> integer =
+      number.is_integer ? scaled_integer(number.text, 0) : std::nullopt;
   if (integer && *integer >= INT64_MIN && *integer <= UINT64_MAX)
     return {Number::Kind::kInteger, *integer, 0};
   const std::optional<double> real = double_of(number);
@@ -360,9 +369,10 @@ Wide read_duration(Input& in, Wide unit, Wide least, Wide most) {
 Wide read_enumerator(Input& in, std::span<const Enumerator> all) {
   constexpr std::string_view kNeed = "the name of an enumerator";
   const std::size_t start = in.offset();
-  const auto found = next_token(in) == Token::kString
-                         ? std::ranges::find(all, in.string(kNeed), &Enumerator::name)
-                         : std::ranges::find(all, integer_of(in.number(kNeed)), &Enumerator::value);
+  const auto found =
+      next_token(in) == Token::kString
+          ? std::ranges::find(all, in.string(kNeed), &Enumerator::name)
+          : std::ranges::find(all, scaled_integer(in.number(kNeed).text, 0), &Enumerator::value);
   if (found != all.end()) return found->value;
   std::string names;
   for (const Enumerator& each : all) names.append(names.empty() ? "" : ", ").append(each.name);

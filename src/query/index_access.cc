@@ -633,9 +633,18 @@ Status estimate_access(IndexAccess* access, ReadMoment& moment) {
 bool append_fixed_values(const Index& index, const FilterNode& filter, std::string* key) {
   const bool is_list = filter.op == FilterOperator::kAnd;
   const std::size_t count = is_list ? filter.children.size() : 1;
-  if (index.collation() != nullptr || count != index.field_count()) return false;
-  uint32_t used = 0;  // a bit for each condition
+  if (count != index.field_count()) return false;
   key->append(index.entries_begin());
+  if (index.collation() != nullptr) {
+    // Another collation may also ignore accents.
+    if (filter.op != FilterOperator::kEqualIgnoringCase || index.options().collation != "nocase" ||
+        !same_path(filter.path, index.path(0)) || selects_position(filter.path) ||
+        may_be_time(filter.operand.as_text()))
+      return false;
+    index.append_value(0, filter.operand, key);
+    return true;
+  }
+  uint32_t used = 0;  // a bit for each condition
   for (std::size_t field = 0; field < count; ++field) {
     const JsonValue* value = nullptr;
     for (std::size_t at = 0; at < count && value == nullptr; ++at) {
