@@ -190,6 +190,9 @@ void read_range(stream::Input& in, T& range) {
       }
     }
     each_element(in, [&] { range.insert(range.end(), read_new<Element>(in)); });
+  } else if constexpr (Plain<Element> && requires { range.emplace_back(); }) {
+    range.clear();
+    each_element(in, [&] { json_internal::read(in, range.emplace_back()); });
   } else if constexpr (Growing<T>) {
     range.clear();
     each_element(in, [&] { range.insert(range.end(), read_new<Element>(in)); });
