@@ -214,6 +214,7 @@ KINDS = {
     "when": (100, [*JUNK, None, True, "100", math.nan, date.max, datetime.now().timestamp()]),
     "amount": (1, [*JUNK, None, True, 1.5, "1"]), "until": (None, [*JUNK, 0, "2026", date.max]),
     "update": ({"b": 1}, [*FILTER[1], None, ""]), "body": (lambda tx: tx.count(), [*JUNK, None]),
+    "change": (lambda document: None, [*JUNK, None, {"a": 1}]),
     "keys": (["k:1"], [*JUNK, None, "k:1", "", b"", bytearray(), [1], [None]]),
     "entries": ({"k:9": 1}, [*JUNK, None, "", "ab", ["ab"], [{"a": 1, "b": 2}], [("a",)], {1: 1}]),
     "first": ("a", [*JUNK, None, True, 1.5, b"a", date.max]),
