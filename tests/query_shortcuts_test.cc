@@ -55,10 +55,11 @@ TEST_F(QueryShortcuts, LookupsAndPagesAreThoseOfThePlan) {
   for (uint64_t n = 0; n < 1200; ++n) {
     const std::string mail =
         n % 5 == 0 ? "[\"m" + text(n) + "\",-" + text(n + 1) + "]" : "\"m" + text(n) + '"';
+    const std::string both = std::string(mail).append(R"(,"name":)").append(mail);
     ASSERT_OK(db_->set("u" + text(n % 2) + ':' + text(n),
-                       R"({"mail":)" + mail + R"(,"name":)" + mail + R"(,"a":)" + text(n / 10) +
-                           R"(,"b":)" + text(n % 10) + R"(,"city":)" + text(random.below(8)) +
-                           R"(,"score":)" + text(random.below(n % 3 == 0 ? 2 : 100)) + '}'));
+                       R"({"mail":)" + both + R"(,"a":)" + text(n / 10) + R"(,"b":)" +
+                           text(n % 10) + R"(,"city":)" + text(random.below(8)) + R"(,"score":)" +
+                           text(random.below(n % 3 == 0 ? 2 : 100)) + '}'));
     if (n == 1000) ASSERT_OK(db_->compact());
   }
   for (int round = 0; round < 20; ++round) {
