@@ -4,6 +4,8 @@ from typing import Any
 
 import ashlar.aio
 
+from .blocking_calls import count_visit
+
 Entries = list[tuple[str, Any]]
 
 
@@ -89,6 +91,10 @@ class AsyncioCalls:
     async def transaction(self, keys: list[str]) -> None:
         for key in keys:
             await self.db.transact(functools.partial(visit, key))
+
+    async def modify(self, keys: list[str]) -> None:
+        for key in keys:
+            await self.db.modify(key, count_visit)
 
     async def synced_transaction(self, keys: list[str]) -> None:
         for key in keys:

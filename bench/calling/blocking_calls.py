@@ -7,6 +7,10 @@ import ashlar
 Entries = list[tuple[str, Any]]
 
 
+def count_visit(user: Any) -> None:
+    user["visits"] += 1
+
+
 def visit(key: str, tx: ashlar.Transaction) -> None:
     user: Any = tx.get(key)
     user["visits"] += 1
@@ -89,6 +93,10 @@ class BlockingCalls:
     def transaction(self, keys: list[str]) -> None:
         for key in keys:
             self.db.transact(functools.partial(visit, key))
+
+    def modify(self, keys: list[str]) -> None:
+        for key in keys:
+            self.db.modify(key, count_visit)
 
     def synced_transaction(self, keys: list[str]) -> None:
         for key in keys:

@@ -3,20 +3,11 @@
 //   ASHLAR_NODE_ADDON=… node bench/calling/runner.mjs FOLDER DOCUMENTS_FILE
 //
 // It prints "ready", and answers each line "SIDE CALL TIMES SEED" with "CPU_NS CHECKSUM".
-import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import readline from "node:readline";
 import { DatabaseSync } from "node:sqlite";
-
-// Node reads NODE_PATH, which leads to abstract-level, only when it starts.
-if (!process.env.NODE_PATH) {
-  const root = path.resolve(import.meta.dirname, "../..");
-  const NODE_PATH = execFileSync(`${root}/scripts/node_packages`,
-    ["--optional", `${root}/bindings/node/test`], { encoding: "utf8" }).trim();
-  process.execve(process.execPath, process.argv, { ...process.env, NODE_PATH });
-}
-const { connect } = await import("../../bindings/node/lib/index.mjs");
+import { connect } from "./ashlar.mjs";
 
 /** @typedef {() => number} Draw Gives the number of the next document. */
 /** @typedef {Record<string, (draw: Draw) => number | Promise<number>>} Calls */
@@ -116,6 +107,7 @@ async function ashlarCalls() {
       return groups.reduce((sum, { count, score }) => sum + count + score, 0);
     },
     transaction: (draw) => visit(keyOf(draw())),
+    modify: async (draw) => (await db.modify(keyOf(draw()), (user) => void user.visits++)).visits,
     synced_transaction: (draw) => visit(keyOf(draw()), { durability: "disk" }),
     async feed() {
       const feed = await untimed(async () => {
@@ -209,6 +201,7 @@ function sqliteCalls(db) {
     count_where: (draw) => countWhere.get(cityOf(draw()))[0],
     group: () => group.all().reduce((sum, [, people, score]) => sum + people + score, 0),
     transaction: visit,
+    modify: visit,
     synced_transaction: visit,
     async feed() {
       await untimed(() => {

@@ -19,7 +19,7 @@ from .blocking_calls import BlockingCalls
 from .sqlite_calls import SqliteCalls
 
 KEYS_PER_CALL = {"get_many": 20, "batch": 100, "feed": 100}
-WRITES = ("set", "batch", "patch", "transaction", "synced_transaction")
+WRITES = ("set", "batch", "patch", "transaction", "synced_transaction", "modify")
 
 
 def key_of(number: int) -> str:

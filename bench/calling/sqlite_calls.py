@@ -110,6 +110,8 @@ class SqliteCalls:
             execute(SET, (key, dumps(user)))
             execute("COMMIT")
 
+    modify = transaction
+
     def synced_transaction(self, keys: list[str]) -> None:
         self.execute("PRAGMA synchronous = FULL")
         self.transaction(keys)

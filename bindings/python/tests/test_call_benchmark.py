@@ -9,4 +9,4 @@ def test_every_call_gives_the_answers_of_sqlite():
     output = run(sys.executable, ROOT / "bench/calls", "--build", BUILD, "--languages", "python",
                  "asyncio", "--sizes", "300", "--seconds", "0.001", "--slices", "3")
     ratios = re.findall(r"^\| (\w+) \|.*\| \d+\.\d\d \|$", output, re.MULTILINE)
-    assert len(set(ratios)) == 15 and len(ratios) == 4 * 15  # two languages and two shapes
+    assert len(set(ratios)) == 16 and len(ratios) == 4 * 16  # two languages and two shapes
