@@ -2,6 +2,9 @@
 // on ASHLAR_TARGET if that is set; bindings/python/tests/test_cpp.py sets it.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <signal.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <cstdlib>
 #include <deque>
@@ -175,6 +178,45 @@ TEST_F(Structs, AnEnumMatchesItsNameAndTheNumberOfAMacro) {
     store(text);
     EXPECT_ERROR(db.get<Parcel>("k"), "$.state");
   }
+}
+
+TEST_F(Structs, EditsOfAnArrayFindTheNumbersOfEnumerators) {
+  struct Step {
+    State state{};
+  };
+  struct Route {
+    std::vector<State> states;
+    std::vector<Step> steps;
+  };
+  constexpr auto r = fields<Route>;
+  store(R"({"states":[0,2],"steps":[{"state":1},{"state":2}]})");
+  db.patch("k", {r.states.add_to_set(State::created), r.steps.add_to_set({State::in_depot})});
+  db.patch("k", {r.states.add_to_set(State::in_depot), r.steps.pull({State::delivered})});
+  EXPECT_EQ(db.get("k"), Json::parse(R"({"states":[0,2,"in_depot"],"steps":[{"state":1}]})"));
+}
+
+TEST_F(Structs, ARowKeepsNothingOfTheRowBefore) {
+  struct Note {
+    std::string text = "none";
+    std::optional<int> rank;
+    std::vector<int> links;
+    bool operator==(const Note&) const = default;
+  };
+  const Note full{std::string(100, 't'), 1, {2}};
+  db.set("1", full);
+  db.set("2", Json::object());
+  db.set("3", Json::parse(R"({"rank": 5, "text": 7})"));
+  db.set("4", Json::parse(R"({"links": [], "newer": true})"));
+  db.transact([&](Tx& tx) {
+    auto row = tx.prefix<Note>("").begin();
+    EXPECT_EQ(row->value, full);
+    EXPECT_EQ((++row)->value, Note());
+    ++row;
+    for (int time = 0; time < 2; ++time) EXPECT_ERROR(*row, "$.text");
+    EXPECT_EQ((++row)->value, Note());
+    tx.set(row->key, full);
+  });
+  EXPECT_EQ(db.get("4").value().at("newer"), true);
 }
 
 TEST_F(Structs, AnAbsentMemberKeepsItsDefaultAndAWrongOneIsNamed) {
@@ -415,6 +457,44 @@ TEST_F(Structs, ModifyIsAtomicAndKeepsTheTtl) {
   EXPECT_ERROR(db.modify<Parcel>("absent", fail), "not found");
   db.set("k", 1);
   EXPECT_EQ(db.modify<int>("k", [](int number) { return number + 1; }), 2);
+}
+
+// The child writes a byte to the pipe for each modify() that has returned.
+TEST(Modify, AKillLosesNoChangeAndLeavesNoHalfOfOne) {
+  const TemporaryFolder folder;
+  const std::string path = folder / "db";
+  ashlar::open(path).set("k", Json{{"depot", 0}, {"scans", 0}, {"newer", true}}, {.ttl = 1h});
+  Random random(test_seed());
+  for (int cycle = 0, acknowledged = 0; cycle < 6; ++cycle) {
+    std::array<int, 2> ends{};
+    ASSERT_EQ(pipe(ends.data()), 0);
+    const pid_t child = fork();
+    if (child == 0) {
+      Db db = ashlar::open(path);
+      const auto durability = cycle % 2 == 0 ? Durability::kProcess : Durability::kDisk;
+      do {
+        db.modify<Parcel>("k", [](Parcel& each) { each.depot = -++each.scans; },
+                          {.durability = durability});
+      } while (write(ends[1], "", 1) == 1);
+      _exit(1);
+    }
+    close(ends[1]);
+    const int last = acknowledged + static_cast<int>(random.between(1, 200));
+    for (char byte = 0; read(ends[0], &byte, 1) == 1;) {
+      if (++acknowledged == last) kill(child, SIGKILL);
+    }
+    close(ends[0]);
+    int how = 0;
+    ASSERT_EQ(waitpid(child, &how, 0), child);
+    ASSERT_TRUE(WIFSIGNALED(how) && WTERMSIG(how) == SIGKILL);
+
+    const Db db = ashlar::open(path);
+    const int scans = db.get<Parcel>("k").value().scans;
+    EXPECT_THAT(scans, testing::AnyOf(acknowledged, acknowledged + 1));
+    EXPECT_EQ(db.count_where("k", {{"depot", -scans}, {"newer", true}}), 1U);
+    EXPECT_TRUE(db.ttl("k").has_value());
+    acknowledged = scans;
+  }
 }
 
 }  // namespace

@@ -159,18 +159,19 @@ class Reads {
   // The keys that begin with `prefix`, and their documents.
   template <typename T = Json>
   Rows<Keyed<T>> prefix(Text prefix, const RangeOptions& options = {}) const {
-    return {place_.database, entries(prefix, options), keyed<T>, context<T>()};
+    return {place_.database, entries(prefix, options), keyed<T>, context<T>(),
+            refill<T, Keyed<T>>()};
   }
   template <typename T = Json>
   Rows<T> values(Text prefix = {}, const RangeOptions& options = {}) const {
-    return {place_.database, entries(prefix, options), document<T>, context<T>()};
+    return {place_.database, entries(prefix, options), document<T>, context<T>(), refill<T, T>()};
   }
   // The keys in [from, to) and their documents. An empty `to` means no upper bound.
   template <typename T = Json>
   Rows<Keyed<T>> range(Text from, Text to, const RangeOptions& options = {}) const {
     return {place_.database,
             place_.scan(options, [&](auto& on, auto... how) { return on.range(from, to, how...); }),
-            keyed<T>, context<T>()};
+            keyed<T>, context<T>(), refill<T, Keyed<T>>()};
   }
   uint64_t count(Text prefix = {}) const {
     return or_throw(place_.read([&](auto& on, auto... at) { return on.count(prefix, at...); }));
@@ -190,7 +191,8 @@ class Reads {
       return on.find(prefix, filter.argument(), how);
     };
     return {place_.database, place_.query(options, call),
-            options.keys_only ? key_alone<T> : keyed<T>, context<T>()};
+            options.keys_only ? key_alone<T> : keyed<T>, context<T>(),
+            options.keys_only ? nullptr : refill<T, Keyed<T>>()};
   }
   template <typename T = Json>
   std::optional<Keyed<T>> find_one(Text prefix, const Filter& filter = {},
@@ -256,8 +258,7 @@ class Reads {
   static T document(const Entry& entry, const RowContext& context) {
     bool is_partial = false;
     T value = value_of<T>(entry.key, entry.value, &is_partial);
-    if (is_partial && context.partial_reads != nullptr)
-      context.partial_reads->emplace(entry.key, partial_type_of<T>());
+    if (is_partial) note_partial<T>(entry, context);
     return value;
   }
   template <typename T>
@@ -272,6 +273,28 @@ class Reads {
   std::optional<T> if_stored(std::string_view key, const std::optional<std::string>& text) const {
     if (!text) return std::nullopt;
     return std::optional<T>(std::in_place, document<T>({key, *text}, context<T>()));
+  }
+  // For Rows. `Row` is T or Keyed<T>.
+  template <typename T, typename Row>
+  static auto refill() -> void (*)(const Entry&, const RowContext&, Row&) {
+    if constexpr (json_internal::Plain<T> && std::is_move_assignable_v<T>) {
+      return [](const Entry& entry, const RowContext& context, Row& row) {
+        bool is_partial = false;
+        if constexpr (std::is_same_v<Row, T>) {
+          is_partial = json_internal::read_again(entry.key, entry.value, row);
+        } else {
+          row.key = entry.key;
+          is_partial = json_internal::read_again(entry.key, entry.value, row.value);
+        }
+        if (is_partial) note_partial<T>(entry, context);
+      };
+    }
+    return nullptr;
+  }
+  template <typename T>
+  static void note_partial(const Entry& entry, const RowContext& context) {
+    if (context.partial_reads != nullptr)
+      context.partial_reads->emplace(entry.key, partial_type_of<T>());
   }
   template <typename T>
   static Keyed<T> key_alone(const Entry& entry, const RowContext& context) {

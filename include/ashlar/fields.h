@@ -164,28 +164,36 @@ struct ArrayTests : Tests<T> {
 
   template <Fits<Element> Given = Element>
   Edit push(this const auto& self, const Given& element) {
-    return wrapped("$push", self.ashlar_path, "$each", element);
+    return with_modifiers("$push", self.ashlar_path,
+                          R"("$each":[)" + named(self.ashlar_path, element) + "]");
   }
   template <Fits<Element> Given = Element>
   Edit add_to_set(this const auto& self, const Given& element) {
-    return wrapped("$addToSet", self.ashlar_path, "$each", element);
+    const std::string unless = numbered(R"(],"$unless":[)", element);
+    return with_modifiers("$addToSet", self.ashlar_path,
+                          R"("$each":[)" + named(self.ashlar_path, element) + unless + "]");
   }
   // Removes the elements that equal the value.
   template <Fits<Element> Given = Element>
   Edit pull(this const auto& self, const Given& element) {
-    Edit edit = wrapped("$pull", self.ashlar_path, "$in", element);
-    if constexpr (std::is_enum_v<Given> && !Custom<Given>)
-      edit.operand.insert(edit.operand.size() - 2, "," + text_of(std::to_underlying(element)));
-    return edit;
+    return with_modifiers(
+        "$pull", self.ashlar_path,
+        R"("$in":[)" + named(self.ashlar_path, element) + numbered(",", element) + "]");
   }
 
  private:
   // So that an object is never taken for a modifier or a condition.
-  static Edit wrapped(std::string_view name, const char* path, std::string_view modifier,
-                      const auto& element) {
-    return {Edit::Tag::kTyped, name, path,
-            "{\"" + std::string(modifier) + "\":[" +
-                make_edit<Bare<Element>>("$set", path, element).operand + "]}"};
+  static Edit with_modifiers(std::string_view name, const char* path, const std::string& members) {
+    return {Edit::Tag::kTyped, name, path, "{" + members + "}"};
+  }
+  static std::string named(const char* path, const auto& element) {
+    return make_edit<Bare<Element>>("$set", path, element).operand;
+  }
+  // `lead` and the element as a macro stores it, if it has an enumerator. Otherwise nothing.
+  static std::string numbered(std::string lead, const auto& element) {
+    stream::Output out{.text = std::move(lead), .names_enumerators = false};
+    write_as<Bare<Element>>(out, element);
+    return out.has_enumerator ? std::move(out.text) : std::string();
   }
 };
 

@@ -412,6 +412,15 @@ std::string text_of(const T& value) try {
   throw_out_of_memory();
 }
 
+// As value_of(), but a plain struct keeps the memory of its strings. Returns *is_partial.
+template <Plain T>
+bool read_again(std::string_view key, std::string_view text, T& value) try {
+  value = T{};
+  return stream::read_document(key, text, read_erased<T>, &value);
+} catch (const std::bad_alloc&) {
+  throw_out_of_memory();
+}
+
 // Throws kInvalidArgument, with a message that starts with `key`, if the text does not fit T.
 // *is_partial tells whether the value may lack a part of the text.
 template <typename T>

@@ -39,6 +39,8 @@ template <typename Row>
 class Rows : public std::ranges::view_base {
   using Context = document_internal::RowContext;
   using Convert = Row (*)(const Entry& entry, const Context& context);
+  // The same into the row before, to reuse its memory.
+  using Refill = void (*)(const Entry& entry, const Context& context, Row& row);
 
   struct Source : range_internal::Handle {
     explicit Source(const Handle& range) : Handle(range) {}
@@ -49,9 +51,11 @@ class Rows : public std::ranges::view_base {
     std::shared_ptr<Database> database;
     Source source;
     Convert convert;
+    Refill refill;
     Context context;
     bool has_tokens;
-    std::optional<Row> row{};  // once it has been converted
+    std::optional<Row> row{};
+    bool is_converted = false;  // otherwise `row` is an earlier one
     bool has_advanced = false;
   };
 
@@ -68,14 +72,19 @@ class Rows : public std::ranges::view_base {
     explicit Iterator(std::shared_ptr<State> state) : state_(std::move(state)) {}
     Row& operator*() const {
       if (is_end()) throw Error(Status::invalid_argument("the range has no further row"));
-      if (state_->row) return *state_->row;
-      return state_->row.emplace(
-          state_->convert(state_->source.cursor()->entry(), state_->context));
+      State& state = *state_;
+      if (state.row && state.is_converted) return *state.row;
+      const Entry& entry = state.source.cursor()->entry();
+      const bool refills = state.row && state.refill != nullptr;
+      Row& row = refills ? *state.row : state.row.emplace(state.convert(entry, state.context));
+      if (refills) state.refill(entry, state.context, row);
+      state.is_converted = true;
+      return row;
     }
     Row* operator->() const { return &**this; }
     Iterator& operator++() {
       if (is_end()) return *this;
-      state_->row.reset();
+      state_->is_converted = false;
       state_->has_advanced = true;
       state_->source.cursor()->next();
       return *this;
@@ -101,9 +110,9 @@ class Rows : public std::ranges::view_base {
   // `range` is from `database`.
   template <typename Range>
   Rows(std::shared_ptr<Database> database, const Range& range, Convert convert,
-       Context context = {}) {
+       Context context = {}, Refill refill = nullptr) {
     or_throw(range.status());
-    state_.reset(new State{std::move(database), Source(range), convert, std::move(context),
+    state_.reset(new State{std::move(database), Source(range), convert, refill, std::move(context),
                            std::is_same_v<Range, DocumentRange>});
   }
 
@@ -122,7 +131,7 @@ class Rows : public std::ranges::view_base {
   std::string resume_token() const {
     if (state_ == nullptr || !state_->has_tokens)
       throw Error(Status::invalid_argument("only the rows of find() have a resume token"));
-    if (!state_->row && !state_->has_advanced && !empty())
+    if (!state_->is_converted && !state_->has_advanced && !empty())
       argument_internal::refuse(DocumentRange::kUnreadRows);
     return state_->source.token();
   }

@@ -44,11 +44,17 @@ void push_elements(const ArrayPush& push, JsonValue::Array* array) {
   *push.slice < 0 ? array->erase(array->begin(), cut) : array->erase(cut, array->end());
 }
 
-void add_missing_elements(const JsonValue::Array& elements, JsonValue::Array* array) {
+void add_missing_elements(const JsonValue::Array& elements, const JsonValue::Array& unless,
+                          JsonValue::Array* array) {
   const auto is_less = [](const JsonValue* a, const JsonValue* b) { return comes_before(*a, *b); };
   std::set<const JsonValue*, decltype(is_less)> missing(is_less);
   for (const JsonValue& element : elements) missing.insert(&element);
-  for (const JsonValue& element : *array) missing.erase(&element);
+  std::set<const JsonValue*, decltype(is_less)> obstacles(is_less);
+  for (const JsonValue& element : unless) obstacles.insert(&element);
+  for (const JsonValue& element : *array) {
+    if (obstacles.contains(&element)) return;
+    missing.erase(&element);
+  }
   for (const JsonValue& element : elements) {
     if (missing.erase(&element) > 0) array->push_back(element);
   }

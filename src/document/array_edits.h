@@ -25,7 +25,9 @@ struct ArrayPush {
 
 void push_elements(const ArrayPush& push, JsonValue::Array* array);
 
-// Appends those of `elements` to which nothing in the array is equal, each once.
-void add_missing_elements(const JsonValue::Array& elements, JsonValue::Array* array);
+// Appends those of `elements` to which nothing in the array is equal, each once. It appends none if
+// the array has one of `unless`.
+void add_missing_elements(const JsonValue::Array& elements, const JsonValue::Array& unless,
+                          JsonValue::Array* array);
 
 }  // namespace ashlar

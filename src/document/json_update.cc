@@ -262,11 +262,11 @@ JsonUpdate& JsonUpdate::push(UpdatePath path, ArrayPush push) {
   return add(Reads::kTop, {"push", std::move(path), grow_array(std::move(edit)), bytes, steps});
 }
 
-JsonUpdate& JsonUpdate::add_to_set(UpdatePath path, JsonValue::Array elements) {
+JsonUpdate& JsonUpdate::add_to_set(UpdatePath path, JsonValue::Array elements,
+                                   JsonValue::Array unless) {
   const std::size_t bytes = memory_of(elements);
-  auto edit = [elements = std::move(elements)](JsonValue::Array* array) {
-    add_missing_elements(elements, array);
-  };
+  auto edit = [elements = std::move(elements), unless = std::move(unless)](
+                  JsonValue::Array* array) { add_missing_elements(elements, unless, array); };
   return add(Reads::kTop, {"add to set", std::move(path), grow_array(std::move(edit)), bytes,
                            kStepsToOrderValue});
 }

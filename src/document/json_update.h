@@ -63,7 +63,7 @@ class JsonUpdate {
   JsonUpdate& append(UpdatePath path, JsonValue value);
   // These also create a missing array. See document/array_edits.h.
   JsonUpdate& push(UpdatePath path, ArrayPush push);
-  JsonUpdate& add_to_set(UpdatePath path, JsonValue::Array elements);
+  JsonUpdate& add_to_set(UpdatePath path, JsonValue::Array elements, JsonValue::Array unless = {});
   // Remove elements. A missing array stays missing.
   JsonUpdate& pull(UpdatePath path, ElementTest test);
   JsonUpdate& pop(UpdatePath path, bool first);

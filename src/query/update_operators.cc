@@ -99,13 +99,15 @@ Status add_push(UpdatePath path, const JsonValue& operand, JsonUpdate* update) {
 
 Status add_add_to_set(UpdatePath path, const JsonValue& operand, JsonUpdate* update) {
   JsonValue::Array elements(1, operand);
+  JsonValue::Array unless;
   if (has_member(operand, is_push_modifier)) {
-    if (operand.as_object().size() != 1 || operand.find("$each") == nullptr) {
-      return Status::invalid_argument("its only modifier is $each");
-    }
+    const JsonValue* const listed = operand.find("$unless");
+    if (listed != nullptr && listed->is_array()) unless = listed->as_array();
+    if (operand.as_object().size() != (unless.empty() ? 1 : 2) || operand.find("$each") == nullptr)
+      return Status::invalid_argument("its modifiers are $each and $unless, each with a list");
     ASHLAR_TRY_ASSIGN(elements, each_of(operand));
   }
-  update->add_to_set(std::move(path), std::move(elements));
+  update->add_to_set(std::move(path), std::move(elements), std::move(unless));
   return {};
 }
 

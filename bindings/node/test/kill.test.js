@@ -18,6 +18,7 @@ async function writeForEver(ashlar, folder, options) {
     put: (n) => db.put("put", n),
     putSync: (n) => db.get("put").then(() => db.putSync("putSync", n)),
     increment: () => db.increment("increment"),
+    modify: (n) => (n === 1 ? db.put("modify", n) : db.modify("modify", (old) => old + 1)),
     batch: (n) => db.batch([...pair("batch", n), { type: "put", key: n, value: "x".repeat(5000) }]),
     transaction: (n) => db.transaction(async (tx) => {
       for (const { key } of pair("transaction")) await tx.put(key, n);
