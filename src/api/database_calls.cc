@@ -16,12 +16,22 @@ Status refuse_ttl(const WriteOptions& options) {
   return options.ttl.count() == 0 ? Status() : Status::invalid_argument("this call takes no ttl");
 }
 
+[[gnu::noinline]] Status chosen_get(api::DatabaseParts& parts, api::Bytes key, std::string* value,
+                                    const Snapshot* snapshot) {
+  return api::on_key<&Backend::get>(*ChosenReader(parts, snapshot), key, value);
+}
+
 }  // namespace
 
 // --- Reads -----------------------------------------------------------------------------------
 
+// A get waits for memory. The fewer instructions lie between two gets, the more their waits
+// overlap.
 Status Database::get(Text key, std::string* value, const ReadOptions& options) const {
-  return api::on_key<&Backend::get>(*ChosenReader(*parts_, options.snapshot), key, value);
+  Backend* const backend = parts_->plain_reader();
+  if (backend == nullptr || options.snapshot != nullptr || !is_storable_key(key)) [[unlikely]]
+    return chosen_get(*parts_, key, value, options.snapshot);
+  return backend->get(key, value);
 }
 
 Result<std::string> Database::get(Text key, const ReadOptions& options) const {

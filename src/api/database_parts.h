@@ -45,7 +45,13 @@ class DatabaseParts {
     Backend* const transaction = own.threads.mine();
     return transaction != nullptr ? *transaction : *own.backend;
   }
-  // The same for a write, whose durability that transaction takes on.
+  // The result of reader() if that is known without a search; otherwise null.
+  Backend* plain_reader() const {
+    const Process& own = *process_.load(std::memory_order_acquire);
+    const bool is_own = engine != nullptr || own.forks == fork_count();
+    return is_own && own.threads.has_none() ? own.backend.get() : nullptr;
+  }
+  // As reader() for a write, whose durability that transaction takes on.
   Backend& writer(const WriteOptions& options) {
     Process& own = process();
     if (TransactionBackend* const transaction = own.threads.mine(true)) {

@@ -82,9 +82,7 @@ Result<std::vector<ValueCount>> count_each(Backend& backend, api::Bytes prefix, 
 Result<api::Changed> change_matches(Backend& backend, const QueryCall& call) {
   if (call.options->snapshot != nullptr)
     return Status::invalid_argument("documents are changed as they are now, not as of a snapshot");
-  Result<api::Changed> changed = run_checked<&Backend::change_where>(backend, call);
-  if (changed.ok() || dynamic_cast<api::TransactionBackend*>(&backend) != nullptr) return changed;
-  return advise_batches(call.filter, changed.status());
+  return run_checked<&Backend::change_where>(backend, call);
 }
 
 Result<uint64_t> change_all(Backend& backend, const QueryCall& call) {

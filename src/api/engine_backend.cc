@@ -23,9 +23,21 @@ namespace {
 // Every how many gets of a thread one is timed.
 constexpr unsigned kLatencySampling = 64;
 
-bool sample_this_get() {
-  thread_local unsigned calls = 0;
-  return calls++ % kLatencySampling == 0;
+[[gnu::always_inline]] inline Status get_value(const Engine& engine, Bytes key,
+                                               const Snapshot* snapshot, std::string* value) {
+  const EpochGuard guard;
+  FoundEntry found;
+  Status status = engine.find(StoredKey(key), snapshot, &found);
+  if (status.ok()) value->assign(found.value);
+  return status;
+}
+
+[[gnu::noinline]] Status timed_get(Engine& engine, Bytes key, const Snapshot* snapshot,
+                                   std::string* value) {
+  const uint64_t start = engine.env().monotonic_ns();
+  ASHLAR_TRY(get_value(engine, key, snapshot, value));
+  engine.get_latency().add(engine.env().monotonic_ns() - start);
+  return {};
 }
 
 CursorBoundsView bounds_of(const RangeCall& call) {
@@ -68,17 +80,9 @@ Status correct_clock(Engine& engine) {
 // --- Reads -----------------------------------------------------------------------------------
 
 Status EngineBackend::get(Bytes key, std::string* value) {
-  const bool timed = sample_this_get();
-  const uint64_t start = timed ? engine_.env().monotonic_ns() : 0;
-  engine_.gets().add(1);
-  {
-    const EpochGuard guard;
-    FoundEntry found;
-    ASHLAR_TRY(engine_.find(StoredKey(key), snapshot_, &found));
-    value->assign(found.value);
-  }
-  if (timed) engine_.get_latency().add(engine_.env().monotonic_ns() - start);
-  return {};
+  if (engine_.gets().add(1) % kLatencySampling == 0) [[unlikely]]
+    return timed_get(engine_, key, snapshot_, value);
+  return get_value(engine_, key, snapshot_, value);
 }
 
 Result<PinnedValue> EngineBackend::get_pinned(Bytes key, const std::shared_ptr<void>* leases) {

@@ -5,6 +5,7 @@
 #include "api/database_internals.h"
 #include "api/engine_backend.h"
 #include "api/engine_transaction.h"
+#include "query/listed_keys.h"
 #include "query/query_calls.h"
 #include "txn/range_handle.h"
 
@@ -54,7 +55,7 @@ Result<Changed> EngineBackend::change_where(const QueryCall& call) {
     Result<Changed> changed = transaction->ignoring_expiry().change_where(call);
     Status status = changed.ok() ? transaction->commit(false) : changed.status();
     if (status.ok()) return changed;
-    if (!status.is(StatusCode::kConflict)) return status;
+    if (!status.is(StatusCode::kConflict)) return advise_batches(call.filter, status);
     ASHLAR_TRY(back_off.check_query_retry(begun_ns));
   }
 }

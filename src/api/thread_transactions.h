@@ -49,6 +49,10 @@ class ThreadTransactions {
                                                                           : nullptr;
     return has_any() ? find(writes) : nullptr;
   }
+  // True only if mine() is null.
+  bool has_none() const {
+    return innermost_ == nullptr && count_.load(std::memory_order_acquire) == 0;
+  }
   // The calling thread's innermost; null if it has none.
   const Scope* scope() const {
     const Scope* at = innermost_;

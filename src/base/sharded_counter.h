@@ -10,8 +10,9 @@ namespace ashlar {
 // Threads: any. total() may miss what is being added at that moment.
 class ShardedCounter {
  public:
-  void add(uint64_t count) {
-    shards_[this_thread_shard()].value.fetch_add(count, std::memory_order_relaxed);
+  // Returns what the thread's shard had before.
+  uint64_t add(uint64_t count) {
+    return shards_[this_thread_shard()].value.fetch_add(count, std::memory_order_relaxed);
   }
   uint64_t total() const {
     uint64_t sum = 0;

@@ -8,6 +8,7 @@
 #include "base/key_space.h"
 #include "connect/execute.h"
 #include "connect/wire.h"
+#include "query/listed_keys.h"
 #include "types/format_record.h"
 
 namespace ashlar::sharing {
@@ -83,6 +84,8 @@ Result<Answer> ReceiptStore::write(const Call& call) {
   for (BackOff back_off(engine);; back_off.pause()) {
     const uint64_t begun_ns = engine.env().monotonic_ns();
     Result<Answer> answer = attempt(call);
+    if (answer.status().is(StatusCode::kTooLarge) && call.query != nullptr)
+      return advise_batches(call.value, answer.status());
     if (!answer.status().is(StatusCode::kConflict)) return answer;
     // Other writes are tried until they succeed.
     if (call.query != nullptr) ASHLAR_TRY(back_off.check_query_retry(begun_ns));

@@ -30,9 +30,9 @@ bool lists_keys(std::string_view token) {
 Status advise_batches(std::string_view filter, const Status& status) {
   constexpr std::string_view kBatchAdvice =
       "; in_batches (CLI: --in-batches) spreads a change over several commits";
-  // The message may be a server's finished reply, which has a subcode or the advice.
+  // A shard's finished reply has a subcode.
   if (!status.is(StatusCode::kTooLarge) || status.subcode() != StatusSubcode{} ||
-      status.message().ends_with(kBatchAdvice) || !parse_limited_filter(filter).ok())
+      !parse_limited_filter(filter).ok())
     return status;
   return Status::too_large(std::string(status.message()).append(kBatchAdvice));
 }

@@ -22,7 +22,7 @@ std::string token_of_keys(std::span<const std::string> keys);
 bool lists_keys(std::string_view token);
 
 // Adds the option's name to the kTooLarge of an update_where or delete_where, unless the filter is
-// at fault.
+// at fault. It is for the process that has tried to commit.
 Status advise_batches(std::string_view filter, const Status& status);
 
 // Decides what becomes of each listed key.

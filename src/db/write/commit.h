@@ -22,8 +22,11 @@ Status refuse_stored_key(std::size_t bytes);
 Status refuse_value(std::size_t bytes);
 
 // Whether a user's key can be stored. Of an empty one, the size less 1 is above every limit.
+inline bool is_storable_key(std::string_view key) {
+  return key.size() - 1 < kMaximumKeyBytes;
+}
 inline Status check_key(std::string_view key) {
-  return key.size() - 1 < kMaximumKeyBytes ? Status() : refuse_key(key.size());
+  return is_storable_key(key) ? Status() : refuse_key(key.size());
 }
 // The same of a key as it is stored; see base/key_space.h.
 inline Status check_stored_key(std::string_view key) {
