@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <functional>
 #include <map>
@@ -38,6 +39,11 @@ Result<Keys> keys_of(const EntryRange& range) {
   for (const Entry& entry : range) keys.emplace_back(entry.key);
   ASHLAR_TRY(range.status());
   return keys;
+}
+
+void use_up_time() {
+  while (immediate::check_time().ok()) {
+  }
 }
 
 // Calls `call` inside run_immediately(), of whose time `spent` has passed.
@@ -197,6 +203,62 @@ TEST_F(ImmediateReads, TheClockIsSetBackOutside) {
   EXPECT_OK(set());
   EXPECT_GT(db_->snapshot().sequence(), sequence);
   transaction.rollback();
+}
+
+// One of two equal transactions pauses its loop at random, and both change the rows on their way.
+TEST_F(ImmediateReads, ALoopInATransactionGoesOnAfterRefusals) {
+  const uint64_t seed = test_seed();
+  SCOPED_TRACE(seed_text(seed));
+  Random random(seed);
+  ASSERT_OK(db_->create_index("by_n", {.prefix = "d:", .fields = {"n"}}));
+  constexpr uint64_t kRows = 1500;
+  fill(kRows);
+  ASSERT_OK(db_->compact());
+  int paused_loops = 0;
+  for (int round = 0; round < 120 && !HasFailure(); ++round) {
+    const uint64_t kind = random.below(7);
+    const uint64_t limit = random.one_in(2) ? UINT64_MAX : random.between(1, 400);
+    const uint64_t skip = random.below(2) * random.below(50);
+    const bool deletes_ahead = kind < 2;  // an index may miss a change ahead of the loop
+    const auto open_loop = [&](Transaction& in) -> EntryRange {
+      if (kind < 2) return in.prefix("d:", kind == 1, limit);
+      if (kind == 2) return in.find("d:", "n != 3", {.limit = limit, .skip = skip, .plan = "scan"});
+      if (kind == 3) return in.find("d:", "n >= 2", {.sort = {"n"}, .limit = limit, .skip = skip});
+      if (kind == 4) return in.find("d:", "n < 8", {.sort = {"-n"}, .limit = limit, .skip = skip});
+      if (kind == 5) return in.find("d:", "n = 1 or n = 7", {.limit = limit, .skip = skip});
+      return in.find("d:", "", {.sort = {"text", "n"}, .limit = limit, .skip = skip});
+    };
+    std::array both{db_->begin(), db_->begin()};
+    const EntryRange expected = open_loop(both[0]);
+    const EntryRange rows = open_loop(both[1]);
+    bool has_paused = false;
+    for (auto at = expected.begin(); at != expected.end(); ++at) {
+      ASSERT_TRUE(rows.begin() != rows.end()) << kind << ": " << rows.status();
+      const std::string current((*at).key);
+      ASSERT_EQ((*rows.begin()).key, current) << kind;
+      ASSERT_EQ((*rows.begin()).value, (*at).value) << kind;
+      const uint64_t action = random.below(20);
+      const uint64_t number = random.below(kRows);
+      for (Transaction& each : both) {
+        if (action == 0) ASSERT_OK(each.set(current, document(number % 10)));
+        if (action == 1 && deletes_ahead) ASSERT_OK(each.del_range(key(number), key(number + 150)));
+      }
+      bool has_advanced = false;
+      for (uint64_t tries = random.below(3); tries > 0 && !has_advanced; --tries) {
+        run_immediately([&] {
+          if (random.one_in(10)) use_up_time();
+          has_advanced = rows.try_advance();
+        });
+        has_paused |= !has_advanced;
+      }
+      if (!has_advanced) ++rows.begin();
+    }
+    EXPECT_TRUE(rows.begin() == rows.end()) << kind;
+    EXPECT_OK(rows.status());
+    paused_loops += has_paused;
+    for (Transaction& each : both) each.rollback();
+  }
+  EXPECT_GT(paused_loops, 10);
 }
 
 // Runs random calls in a database and in its transactions, and compares them with a map. Each is

@@ -18,8 +18,8 @@ bool run_immediately(void (*calls)(const void* context), const void* context);
 // succeeded counts, even if false is returned.
 //
 // `calls` may read, and may begin, use and end transactions, of which it commits only those without
-// writes. It must not make other writes or maintenance calls, use a feed, or touch a range that was
-// not opened in such a function.
+// writes. It must not make other writes or maintenance calls, or use a feed. A range that was
+// opened outside such a function may only be advanced by try_advance().
 template <typename Calls>
 bool run_immediately(const Calls& calls) {
   return run_immediately([](const void* context) { (*static_cast<const Calls*>(context))(); },

@@ -51,6 +51,8 @@ class Cursor {
   // False at the end and after an error.
   bool valid() const { return valid_; }
   virtual void next() = 0;
+  // As BasicRange::try_advance().
+  virtual bool try_next() { return false; }
   // The entry that the cursor is at, if it is valid.
   const Entry& entry() const { return entry_; }
   // The error that ended the range early, if any.
@@ -175,6 +177,11 @@ class BasicRange : public range_internal::Handle, public std::ranges::view_base 
   std::default_sentinel_t end() const { return {}; }
   Iterator cbegin() const { return begin(); }
   std::default_sentinel_t cend() const { return {}; }
+
+  // For run_immediately(): advances as ++begin() does, but a refusal does not end the range. After
+  // false it has no current entry, and the next advance makes the same step. Only the scans and
+  // queries of a transaction in this process can succeed.
+  bool try_advance() const { return cursor()->try_next(); }
 
   // Copies out what is left. Check status() afterwards.
   auto to_vector() const {

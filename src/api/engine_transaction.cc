@@ -7,6 +7,7 @@
 #include "base/head_mark.h"
 #include "base/immediate.h"
 #include "base/key_space.h"
+#include "base/recycled.h"
 #include "txn/batch_replay.h"
 
 namespace ashlar::api {
@@ -35,34 +36,56 @@ struct BatchReceiver {
   TransactionState& state;
 };
 
-// [TXN-6] Records the rows of a range in users' keys.
-class RecordingCursor final : public Cursor {
+// A range in users' keys. [TXN-6] It records its rows.
+class TransactionRange final : public Cursor, public Recycled<TransactionRange> {
  public:
-  RecordingCursor(std::shared_ptr<TransactionState> state, CursorBounds bounds)
+  TransactionRange(std::shared_ptr<TransactionState> state, CursorBounds bounds)
       : state_(std::move(state)),
         scan_(state_->expiring_reads().new_scan(bounds.limit)),
-        rows_(state_->new_cursor(std::move(bounds))) {
-    show();
+        rest_(std::move(bounds)) {
+    next();
   }
   void next() override {
-    valid_ = false;  // if memory runs out
-    rows_->next();
+    step();
     show();
   }
-  const Status& status() const override { return rows_->status(); }
+  // A refusal ends rows_, so the next step opens the rest of the range.
+  bool try_next() override {
+    if (!state_->usable().ok()) return false;
+    if (rows_ != nullptr) {
+      rest_.reverse ? rest_.to.assign(entry_.key) : rest_.from.assign(entry_.key) += '\0';
+    }
+    step();
+    if (!immediate::is_refusal(rows_->status())) {
+      show();
+      return true;
+    }
+    rows_.reset();
+    valid_ = true;
+    return false;
+  }
+  const Status& status() const override { return rows_ != nullptr ? rows_->status() : paused_; }
 
  private:
+  void step() {
+    valid_ = false;  // if memory runs out
+    if (rows_ != nullptr) return rows_->next();
+    rows_ = state_->new_cursor(rest_);
+  }
   void show() {
     ExpiringReads& reads = state_->expiring_reads();
     if (!rows_->valid()) return reads.set_whole(scan_, true);
     entry_ = whole_entry(rows_->entry());
     if (reads.wants_rows()) reads.note_row(scan_, StoredKey(entry_.key));
+    --rest_.limit;
     valid_ = true;
   }
 
   const std::shared_ptr<TransactionState> state_;
   const uint64_t scan_;
-  const std::unique_ptr<Cursor> rows_;
+  CursorBounds rest_;  // its keys follow the rows only in try_next()
+  std::unique_ptr<Cursor> rows_;
+  const Status paused_;
 };
 
 CursorBounds owned_bounds_of(const RangeCall& call) {
@@ -130,8 +153,7 @@ Result<Deadline> EngineTransaction::expires_at_ms(Bytes key) {
 
 Scan EngineTransaction::range(const RangeCall& call) {
   has_loop_ = true;
-  if (!state_->expiring_reads().is_enabled()) return state_->new_cursor(owned_bounds_of(call));
-  return {std::make_unique<RecordingCursor>(state_, owned_bounds_of(call))};
+  return {std::make_unique<TransactionRange>(state_, owned_bounds_of(call))};
 }
 
 Result<uint64_t> EngineTransaction::count_range(Bytes from, Bytes to) {

@@ -10,6 +10,10 @@ namespace ashlar::immediate {
 
 // Whether the calling thread is inside run_immediately().
 bool is_active();
+// Whether a failure may stand for a refusal.
+inline bool is_refusal(const Status& status) {
+  return status.is(StatusCode::kBusy) && is_active();
+}
 // Before a wait. kBusy inside run_immediately(), which then returns false.
 Status check_wait();
 // Between two short steps of work that may be long. As check_wait(), once the time is up. The time

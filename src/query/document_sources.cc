@@ -296,6 +296,7 @@ class FilteringSource final : public RowSource, public Recycled<FilteringSource>
         is_fetched_(node.children.front()->kind == PlanNode::Kind::kFetch),
         is_read_(!context.spec.read_paths.empty()),
         may_move_(context.spec.may_change && context.order == RowOrder::kByIndex),
+        shown_(context.shown),
         child_(make_source(*node.children.front(), context)) {}
 
   Result<bool> next(Row* row) override {
@@ -356,7 +357,7 @@ class FilteringSource final : public RowSource, public Recycled<FilteringSource>
   const bool is_fetched_;
   const bool is_read_;   // by grouping, which expects the documents to be parsed here
   const bool may_move_;  // a write can put a document ahead of the scan again
-  std::unordered_set<std::string> shown_;  // keys, if may_move_
+  std::unordered_set<std::string>& shown_;  // keys, if may_move_
   const std::unique_ptr<RowSource> child_;
 };
 
@@ -371,8 +372,9 @@ class LimitSource final : public RowSource, public Recycled<LimitSource> {
   Result<bool> next(Row* row) override {
     ASHLAR_TRY(begin());
     if (left_ == 0) return false;
-    --left_;
-    return child_->next(row);
+    Result<bool> found = child_->next(row);
+    if (found.ok()) --left_;
+    return found;
   }
 
   Result<uint64_t> skip(uint64_t rows, const RunContext& context) override {

@@ -111,6 +111,7 @@ Status ExternalSorter::finish() {
 }
 
 Status ExternalSorter::next() {
+  if (!runs_.empty()) ASHLAR_TRY(immediate::check_wait());
   return take_least();
 }
 

@@ -29,6 +29,10 @@ class IndexLookup final : public Cursor, public Recycled<IndexLookup> {
   }
 
   void next() override { valid_ = false; }
+  bool try_next() override {
+    next();
+    return true;
+  }
   const Status& status() const override { return status_; }
   std::string resume_token() const override {
     if (entry_.key.empty()) return {};

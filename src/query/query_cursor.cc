@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/immediate.h"
 #include "base/try.h"
 #include "document/json_text.h"
 #include "index/stored_document.h"
@@ -16,11 +17,23 @@ QueryCursor::QueryCursor(std::unique_ptr<QueryRun> run) : run_(std::move(run)) {
 
 void QueryCursor::next() {
   valid_ = false;
-  if (status_.ok()) status_ = load();
+  if (status_.ok()) status_ = load(false);
 }
 
-Status QueryCursor::load() {
-  ASHLAR_TRY_ASSIGN(const bool found, run_->next());
+bool QueryCursor::try_next() {
+  if (!run_->can_pause()) return false;
+  valid_ = false;
+  Status status = load(true);
+  if (immediate::is_refusal(status)) {
+    valid_ = true;
+    return false;
+  }
+  status_ = std::move(status);
+  return true;
+}
+
+Status QueryCursor::load(bool may_pause) {
+  ASHLAR_TRY_ASSIGN(const bool found, run_->next(may_pause));
   if (!found) return {};
   const Projection& projection = run_->spec().projection;
   const Row& row = run_->row();

@@ -16,11 +16,12 @@ class QueryCursor final : public Cursor, public Recycled<QueryCursor> {
   explicit QueryCursor(std::unique_ptr<QueryRun> run);
 
   void next() override;
+  bool try_next() override;
   const Status& status() const override { return status_; }
   std::string resume_token() const override { return run_->resume_token(); }
 
  private:
-  Status load();
+  Status load(bool may_pause);
   void show();
 
   const std::unique_ptr<QueryRun> run_;

@@ -16,8 +16,8 @@ namespace {
 
 // [TXN-6] The caller of a refused query drops its rows and repeats it, so it is no partial scan.
 void note_end(const Status& status, ExpiringReads* reads, uint64_t scan) {
-  const bool is_refused = status.is(StatusCode::kBusy) && immediate::is_active();
-  if (reads != nullptr && (status.ok() || is_refused)) reads->set_whole(scan, true);
+  if (reads != nullptr && (status.ok() || immediate::is_refusal(status)))
+    reads->set_whole(scan, true);
 }
 
 // A read-only database cannot rebuild an index that lacks documents. Finding out takes a scan, so
@@ -49,6 +49,29 @@ Status leave_order_of(const Index& index, QuerySpec* spec) {
     append_order_key(values[field], descending, &sorted.order, TimeOrder::kText);
   }
   spec->after = std::move(sorted);
+  return {};
+}
+
+// Gives the query the order of times in which its token was made.
+Status follow_token(const QueryMoment& moment, QuerySpec& spec) {
+  const auto take_times = [&](uint64_t marks) {
+    spec.times = (marks & ResumePoint::kInstants) != 0 ? TimeOrder::kInstant : TimeOrder::kText;
+  };
+  spec.times = moment.times;
+  if (spec.after && spec.after->follows_sort()) take_times(spec.after->index);
+  for (const auto& index : moment.indexes) {
+    if (!spec.after || spec.after->plan != plan_name(*index)) continue;
+    const auto is_known = [](uint64_t marks) {
+      constexpr uint64_t kSmallMarks = ResumePoint::kInstants | ResumePoint::kWidened;
+      return marks <= kSmallMarks || (marks ^ ResumePoint::kOrderedTies) <= kSmallMarks;
+    };
+    uint64_t marks = spec.after->index ^ index->order_number();
+    const bool has_other_values = is_known(marks ^ ResumePoint::kOtherValues);
+    if (has_other_values) marks ^= ResumePoint::kOtherValues;
+    take_times(std::min(marks, marks ^ ResumePoint::kOrderedTies));
+    if (has_other_values && !leave_order_of(*index, &spec).ok())
+      return Status::invalid_argument("no resume token");
+  }
   return {};
 }
 
@@ -89,24 +112,7 @@ Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec&& spec, QueryMoment 
   spec.is_explained = field_counts != nullptr;
   spec.is_loop = moment.is_loop;
   spec.may_change = moment.may_change;
-  const auto take_times = [&](uint64_t marks) {
-    spec.times = (marks & ResumePoint::kInstants) != 0 ? TimeOrder::kInstant : TimeOrder::kText;
-  };
-  spec.times = moment.times;
-  if (spec.after && spec.after->follows_sort()) take_times(spec.after->index);
-  for (const auto& index : moment.indexes) {
-    if (!spec.after || spec.after->plan != plan_name(*index)) continue;
-    const auto is_known = [](uint64_t marks) {
-      constexpr uint64_t kSmallMarks = ResumePoint::kInstants | ResumePoint::kWidened;
-      return marks <= kSmallMarks || (marks ^ ResumePoint::kOrderedTies) <= kSmallMarks;
-    };
-    uint64_t marks = spec.after->index ^ index->order_number();
-    const bool has_other_values = is_known(marks ^ ResumePoint::kOtherValues);
-    if (has_other_values) marks ^= ResumePoint::kOtherValues;
-    take_times(std::min(marks, marks ^ ResumePoint::kOrderedTies));
-    if (has_other_values && !leave_order_of(*index, &spec).ok())
-      return Status::invalid_argument("no resume token");
-  }
+  ASHLAR_TRY(follow_token(moment, spec));
   std::unique_ptr<QueryRun> run(new QueryRun(std::move(spec), std::move(moment)));
   ASHLAR_TRY_ASSIGN(run->plan_, plan_with_complete_indexes(run->spec_, run->moment_));
   ExpiringReads* const reads = run->moment_.expiring_reads;
@@ -118,16 +124,35 @@ Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec&& spec, QueryMoment 
   return run;
 }
 
-Result<bool> QueryRun::next() {
+// A refusal leaves the steps in any state, so new ones continue after the last row.
+Status QueryRun::plan_rest() {
+  spec_.after = resume_point();
+  spec_.skip = 0;
+  if (first_limit_ != UINT64_MAX) spec_.limit = first_limit_ - rows_given_;
+  ASHLAR_TRY(follow_token(moment_, spec_));
+  ASHLAR_TRY_ASSIGN(plan_, plan_with_complete_indexes(spec_, moment_));
+  context_->fetched = 0;
+  source_ = make_source(*plan_.root, *context_);
+  return {};
+}
+
+Result<bool> QueryRun::next(bool may_pause) {
+  if (source_ == nullptr) [[unlikely]]
+    ASHLAR_TRY(plan_rest());
   // What next() leaves in the row at the end is not the last one. The rows' room is used again.
   const Result<bool> found = source_->next(&rows_[1 - current_]);
   if (!found.ok() || !*found) {
-    note_end(found.status(), moment_.expiring_reads, context_->scan);
+    if (!may_pause || !immediate::is_refusal(found.status())) {
+      note_end(found.status(), moment_.expiring_reads, context_->scan);
+    } else if (plan_.order != RowOrder::kSorted) {  // a sort step has all rows, and stays as it was
+      source_.reset();
+      rows_before_pause_ = 2 * rows_given_;
+    }
     return found;
   }
   context_->note_row(rows_[1 - current_]);
   current_ = 1 - current_;
-  has_row_ = true;
+  ++rows_given_;
   return true;
 }
 
@@ -149,7 +174,10 @@ Result<JsonValue> QueryRun::read_stored(std::string_view key) {
 }
 
 std::string QueryRun::resume_token() const {
-  if (!has_row_) return {};
+  return rows_given_ == 0 ? std::string() : resume_point().to_text();
+}
+
+ResumePoint QueryRun::resume_point() const {
   ResumePoint point;
   if (fingerprint_ == 0) fingerprint_ = spec_.fingerprint();
   point.fingerprint = fingerprint_;
@@ -161,7 +189,7 @@ std::string QueryRun::resume_token() const {
   }
   point.order = row().order;
   point.key = row().key;
-  return point.to_text();
+  return point;
 }
 
 }  // namespace ashlar

@@ -47,8 +47,10 @@ class QueryRun final : public Recycled<QueryRun> {
   static Result<std::unique_ptr<QueryRun>> start(QuerySpec&& spec, QueryMoment moment,
                                                  FieldCounts* field_counts = nullptr);
 
-  // Goes to the next row; false at the end.
-  Result<bool> next();
+  // Goes to the next row; false at the end. With `may_pause`, which needs can_pause(), the run goes
+  // on after a refusal by run_immediately().
+  Result<bool> next(bool may_pause = false);
+  bool can_pause() const { return moment_.is_loop && rows_given_ >= rows_before_pause_; }
   // Instead of next(): the number of rows.
   Result<uint64_t> count();
   // The row it is at; its document is parsed if nothing had to be sorted.
@@ -68,14 +70,20 @@ class QueryRun final : public Recycled<QueryRun> {
   QueryRun(QuerySpec&& spec, QueryMoment&& moment)
       : spec_(std::move(spec)), moment_(std::move(moment)) {}
 
-  const QuerySpec spec_;
+  ResumePoint resume_point() const;
+  Status plan_rest();
+
+  QuerySpec spec_;
   const QueryMoment moment_;
   Plan plan_;
   std::optional<RunContext> context_;
-  std::unique_ptr<RowSource> source_;
-  std::array<Row, 2> rows_;  // the one that it is at, and room for the next
+  std::unique_ptr<RowSource> source_;  // null after a pause
+  std::array<Row, 2> rows_;            // the one that it is at, and room for the next
   std::size_t current_ = 0;
-  bool has_row_ = false;
+  uint64_t rows_given_ = 0;
+  uint64_t first_limit_ = spec_.limit;
+  // Planning again may read all keys, so a pause must be earned by as many rows as came before.
+  uint64_t rows_before_pause_ = 1;
   mutable uint64_t fingerprint_ = 0;  // of spec_, once it was needed
 };
 

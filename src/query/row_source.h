@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <unordered_set>
 
 #include "ashlar/result.h"
 #include "document/json_parts.h"
@@ -68,6 +69,7 @@ struct RunContext {
   mutable uint64_t fetched = 0;             // documents read by key
   const RunContext* outer = nullptr;        // of a fallback: the query's, which counts its rows
   FieldCounts* field_counts = nullptr;      // if not null, it gets each document that is examined
+  mutable std::unordered_set<std::string> shown{};  // keys that a write could bring up again
 
   // To be called for each of them: tells the caller now and then. kAborted if he has enough.
   Status count_row(uint64_t rows = 1) const;

@@ -49,6 +49,11 @@ class BasicOwnedCursor : public Cursor {
     rows_->next();
     show();
   }
+  bool try_next() override {
+    if (!rows_.is_own() || !rows_->try_next()) return false;
+    show();
+    return true;
+  }
   const Status& status() const override { return failure_.ok() ? rows_->status() : failure_; }
   std::string resume_token() const override {
     return rows_.is_own() ? rows_->resume_token() : std::string();

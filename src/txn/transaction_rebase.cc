@@ -41,7 +41,7 @@ Status TransactionState::change_key(std::string_view key, const std::function<St
   has_read_changing_key_ = own != nullptr;
   Status status = change();
   // A blind write conflicts with nothing, and a refused call has told its caller nothing.
-  if (!has_read_changing_key_ || (status.is(StatusCode::kBusy) && immediate::is_active())) {
+  if (!has_read_changing_key_ || immediate::is_refusal(status)) {
     rebasable_.pop_back();
     return status;
   }

@@ -98,8 +98,10 @@ auto chunk_read(const Call& call) {
   return [reader = call.reader(), limit = static_cast<std::size_t>(call[1].integer()),
           keys = static_cast<Format>(call[2].integer()),
           values = static_cast<Format>(call[3].integer()),
-          is_final = call[4].boolean()]() -> Reply {
-    return [chunk = reader->read(limit, keys, values, is_final)](Js js) { return chunk.to_js(js); };
+          is_final = call[4].boolean()](bool may_pause = false) -> Reply {
+    Chunk chunk = reader->read(limit, keys, values, is_final, may_pause);
+    if (chunk.count() == 0 && !chunk.is_last && may_pause) return {};
+    return [chunk = std::move(chunk)](Js js) { return chunk.to_js(js); };
   };
 }
 
@@ -110,6 +112,10 @@ napi_value read_chunk(const Call& call) {
     const auto work = [&](const Source&) { return read(); };
     if (const Answer answer = call.try_now(reader.source(), Effect::kNone, work)) return *answer;
     reader.rewind();
+  } else if (reader.can_pause()) {
+    const auto work = [&](const Source&) { return read(true); };
+    const Answer answer = call.try_now(reader.source(), Effect::kSome, work);
+    if (answer && *answer != nullptr) return *answer;
   }
   return reader.source().submit(kSlowQueue, read);
 }

@@ -131,13 +131,13 @@ void Reader::add_empty_key(Chunk* chunk) {
   empty_key_is_due_ = false;
 }
 
-Chunk Reader::read(std::size_t limit, Format keys, Format values, bool is_final) {
-  Chunk chunk = at_snapshot([&] { return read_pinned(limit, keys, values); });
+Chunk Reader::read(std::size_t limit, Format keys, Format values, bool is_final, bool may_pause) {
+  Chunk chunk = at_snapshot([&] { return read_pinned(limit, keys, values, may_pause); });
   if (is_final && chunk.count() >= limit) close();  // which spares release() a thread
   return chunk;
 }
 
-Chunk Reader::read_pinned(std::size_t limit, Format keys, Format values) {
+Chunk Reader::read_pinned(std::size_t limit, Format keys, Format values, bool may_pause) {
   if (!std::exchange(was_just_opened_, false) && (must_open_ || may_pin_)) open();
   Chunk chunk{{keys}, {values}};
   const auto is_full = [&] {
@@ -148,8 +148,13 @@ Chunk Reader::read_pinned(std::size_t limit, Format keys, Format values) {
   const EntryRange& range = documents_ ? *documents_ : entries_;
   // Only a reader that asks for more has reached the end, and so made a whole scan.
   const bool steps_late = source_.transaction && (!is_query_ || query_.options.limit == UINT64_MAX);
-  if (std::exchange(is_on_taken_row_, false)) ++range.begin();
-  for (auto position = range.begin(); position != range.end(); ++position) {
+  const auto advance = [&] {
+    if (!may_pause) ++range.begin();
+    is_on_taken_row_ = may_pause && !range.try_advance();
+    return !is_on_taken_row_;
+  };
+  if (is_on_taken_row_ && !advance()) return chunk;
+  for (const auto position = range.begin(); position != range.end();) {
     if (is_full()) return chunk;
     const auto [key, value] = *position;
     if (key != kStoredEmptyKey) {
@@ -158,12 +163,12 @@ Chunk Reader::read_pinned(std::size_t limit, Format keys, Format values) {
       chunk.add("", value);
     }
     is_on_taken_row_ = steps_late && is_full();
-    if (is_on_taken_row_) return chunk;
+    if (is_on_taken_row_ || !advance()) return chunk;
   }
   // The entries before an error are delivered first.
   if (!range.status().ok() && chunk.count() > 0) return chunk;
   require(range.status());
-  if (empty_key_is_due_ && is_full()) return chunk;
+  if (empty_key_is_due_ && (is_full() || may_pause)) return chunk;
   if (empty_key_is_due_) add_empty_key(&chunk);
   chunk.is_last = true;
   if (documents_) chunk.resume_token = documents_->resume_token();

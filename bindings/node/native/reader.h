@@ -73,6 +73,8 @@ class Reader {
   // a read that opens it can be repeated, after rewind().
   bool is_at_start() const { return !pins_late_ && must_open_ && !has_cursor_; }
   void rewind();
+  // Whether a later read may be tried there too, with `may_pause`.
+  bool can_pause() const { return source_.transaction && has_cursor_ && !must_open_; }
 
   void pin();
   // Returns read() at the snapshot. If that snapshot has ended with the folder's holder before it
@@ -96,8 +98,10 @@ class Reader {
   }
 
   // Returns at most `limit` entries, and at least one unless it is the last chunk. With `is_final`,
-  // the caller wants none beyond that limit.
-  Chunk read(std::size_t limit, Format keys, Format values, bool is_final = false);
+  // the caller wants none beyond that limit. With `may_pause`, a refusal by run_immediately() only
+  // ends the chunk, which may then be empty.
+  Chunk read(std::size_t limit, Format keys, Format values, bool is_final = false,
+             bool may_pause = false);
   // The next read starts again within these bounds, at the same snapshot.
   void seek(Bounds bounds);
   // Makes a running query end with kAborted.
@@ -111,7 +115,7 @@ class Reader {
  private:
   bool try_snapshot();
   void take_snapshot();
-  Chunk read_pinned(std::size_t limit, Format keys, Format values);
+  Chunk read_pinned(std::size_t limit, Format keys, Format values, bool may_pause);
   void close();
   void open();
   void add_empty_key(Chunk* chunk);

@@ -66,6 +66,13 @@ for (const [name, create] of Object.entries({
       await tx.increment("commits");
       await db.transaction(() => db.del("a"));
     })), 1);
+    for (const rows of [(tx) => tx.iterator("d:"), (tx) => tx.find("d:", "n >= 0")]) {
+      assert.equal(await hopsOf(t, () => db.transaction(async (tx) => {
+        let count = 0;
+        for await (const [key] of rows(tx)) await tx.update(key, { count: ++count });
+        assert.equal(count, 30);
+      })), 1, String(rows));
+    }
   });
 }
 
@@ -229,13 +236,15 @@ test("the caller's thread never waits for a slow disk", { skip: MODE !== "exclus
     const cold = await ashlar.connect(location, settings);
     const found = [(await cold.get("d:020000")).n, (await cold.findOne("d:03", { n: 7 })).key,
       await cold.transaction(async (tx) => (await tx.get("d:010001")).n),
-      (await Array.fromAsync(cold.values())).length, await cold.countWhere("d:", { n: 1 })];
+      (await Array.fromAsync(cold.values())).length, await cold.countWhere("d:", { n: 1 }),
+      await cold.transaction(async (tx) => (await Array.fromAsync(tx.values("d:01"))).length),
+      await cold.transaction(async (tx) => (await Array.fromAsync(tx.find("d:02", "n < 9"))).length)];
     console.log(JSON.stringify(found));
     cold.getSync("d:005000"); // shows that the disk notices such a read
   }
   const child = spawnSync(process.execPath, ["-e", scriptOf(readAll, folder, options)],
     { encoding: "utf8", env: { ...process.env, LD_PRELOAD: `${folder}.so` } });
-  assert.match(child.stdout, /^\[0,"d:030007",1,40000,40\]\n(read\n)+$/, child.stderr);
+  assert.match(child.stdout, /^\[0,"d:030007",1,40000,40,10000,90\]\n(read\n)+$/, child.stderr);
 });
 
 inDatabase("a commit waits for the calls that callbacks are about to make", async (db) => {

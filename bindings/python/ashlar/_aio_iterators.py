@@ -54,12 +54,19 @@ class RowBuffer:
             self.cursor = self.method(*self.arguments, **self.options or {})
         return self.cursor
 
-    def read(self, cursor: _native.Cursor[Any], count: int) -> None:
+    def try_fetch(self, count: int) -> Any:
+        """Return NotImplemented if the next row of the open cursor needs a thread."""
+        self.has_gap = False
+        self.read(self.open(), count, may_pause=True)
+        return None if self.undecoded or self.error or self.has_ended else NotImplemented
+
+    def read(self, cursor: _native.Cursor[Any], count: int, may_pause: bool = False) -> None:
         """If the library refuses to answer at once, the buffer stays as it was."""
         undecoded, is_last = 0, False
         try:
             if count > 0:
-                undecoded, is_last, has_hook = cursor._read_page(count)
+                read_page = cursor._try_page if may_pause else cursor._read_page
+                undecoded, is_last, has_hook = read_page(count)
                 if has_hook:
                     self.rows.extend(itertools.islice(cursor, undecoded))
                     undecoded = 0
@@ -124,7 +131,7 @@ class Cursor(Wrapper, AsyncIterator[T]):
         return row
 
     async def to_list(self, length: int | None = None) -> list[T]:
-        """Return the next `length` rows, or all. In a transaction it beats `async for`."""
+        """Return the next `length` rows, or all."""
         rows: list[Any] = []
         buffer = self._blocking
         wanted = sys.maxsize if length is None else natural("length", length)
@@ -167,7 +174,10 @@ class Cursor(Wrapper, AsyncIterator[T]):
             return self._queue().run(functools.partial(buffer.fetch, count))
 
         buffer = self._blocking
-        # A refusal ends a blocking cursor, so only one that can be opened again takes the risk.
+        if buffer.cursor is not None and not self._reads_ahead:
+            return self._runner.call(lambda _: buffer.try_fetch(count), buffer.arguments[:1],
+                                     None, None, on_thread)
+        # A refusal ends other cursors, so only one that can be opened again takes the risk.
         if buffer.cursor is not None or self._is_queued:
             return on_thread()
         return self._runner.call(

@@ -17,6 +17,9 @@ V = TypeVar("V")
 T = TypeVar("T")
 P = ParamSpec("P")
 
+# Their rows depend on all documents, so reading ahead adds no conflict to a transaction.
+AGGREGATIONS = (_documents.Documents.distinct, _documents.Documents.group)
+
 
 def joining(method: Callable[Concatenate[Any, P], T], writes: Writes = None
             ) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:
@@ -79,8 +82,8 @@ class Store(Wrapper, Generic[K, V]):
     def _cursor(self, method: Callable[..., _native.Cursor[Any]], /, *arguments: Any,
                 **options: Any) -> Cursor[Any]:
         store, runner = self._target()
-        return Cursor(RowBuffer(method, (store, *arguments), options), runner,
-                      self._reads_ahead and store is self._blocking)
+        reads_ahead = (self._reads_ahead and store is self._blocking) or method in AGGREGATIONS
+        return Cursor(RowBuffer(method, (store, *arguments), options), runner, reads_ahead)
 
     def __aiter__(self) -> Cursor[K]:
         return self._cursor(_store.Store.__iter__)

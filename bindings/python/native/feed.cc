@@ -53,6 +53,7 @@ struct SnapshotRange {
   auto begin() const { return range.begin(); }
   auto end() const { return range.end(); }
   const Status& status() const { return range.status(); }
+  bool try_advance() const { return range.try_advance(); }
 
   Snapshot snapshot;
   EntryRange range{};

@@ -35,7 +35,11 @@ Ref cursor_earlier_token(PyObject* self, PyObject* unseen) {
 }
 
 Ref cursor_read_page(PyObject* self, PyObject* count) {
-  return CursorObject::of(self)->read_page(to_count(count, "count"));
+  return CursorObject::of(self)->read_page(to_count(count, "count"), false);
+}
+
+Ref cursor_try_page(PyObject* self, PyObject* count) {
+  return CursorObject::of(self)->read_page(to_count(count, "count"), true);
 }
 
 Ref cursor_close(PyObject* self, PyObject*) {
@@ -143,29 +147,31 @@ bool Iteration::refill(const ReadLimits& limits, Rows* tokens) {
       Status status = source_->status();
       has_ended = status.ok();
       if (rows_.is_used_up() && tokens == nullptr) last_token_ = source_->resume_token();
-      const bool is_refused = scope_.is_immediate() && status.is(StatusCode::kBusy);
+      const bool is_refused =
+          scope_.is_immediate() && !limits.may_pause && status.is(StatusCode::kBusy);
       return rows_.is_used_up() || is_refused ? status : Status();
     });
   } catch (const PythonError&) {
-    failure_ = Status::aborted("the iterator was interrupted");
+    if (!limits.may_pause) failure_ = Status::aborted("the iterator was interrupted");
     throw;
   } catch (const std::bad_alloc&) {
     failure_ = Status::out_of_memory("out of memory");
   }
   check(failure_);
-  is_finished_ = rows_.is_used_up();
-  has_yielded_ |= !is_finished_;
+  is_finished_ = has_ended && rows_.is_used_up();
+  has_yielded_ |= !rows_.is_used_up();
   if (has_ended) drop_source();
-  return !is_finished_;
+  return !rows_.is_used_up();
 }
 
-Ref Iteration::read_page(std::size_t count) {
+Ref Iteration::read_page(std::size_t count, bool may_pause) {
   const Turn turn(*this);
   if (!is_finished_) require_open();
   if (!is_finished_ && (!failure_.ok() || rows_.is_used_up())) {
     const bool is_immediate = scope_.is_immediate();
     refill({count, is_immediate ? kImmediatePageBytes : kPageBytes,
-            std::chrono::steady_clock::now() + (is_immediate ? kImmediatePageTime : kPageTime)},
+            std::chrono::steady_clock::now() + (is_immediate ? kImmediatePageTime : kPageTime),
+            may_pause},
            shape_ == Shape::kDocuments ? &tokens_ : nullptr);
   }
   const std::size_t parts = shape_ == Shape::kKeys || shape_ == Shape::kValues ? 1 : 2;
@@ -222,6 +228,7 @@ Ref make_cursor_type() {
                            "close($self)\n--\n\nEnd the iteration and release its snapshot."),
       method<cursor_earlier_token>("_earlier_token", METH_O),
       method<cursor_read_page>("_read_page", METH_O),
+      method<cursor_try_page>("_try_page", METH_O),
       method<cursor_enter>("__enter__", METH_NOARGS),
       method<cursor_close>("__exit__"),
       {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, nullptr},

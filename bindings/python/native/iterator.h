@@ -58,6 +58,7 @@ struct ReadLimits {
   std::size_t rows;
   std::size_t bytes = Rows::kEnoughBytes;
   std::optional<std::chrono::steady_clock::time_point> time{};
+  bool may_pause = false;  // a refusal by run_immediately() only ends the read, even without a row
 };
 
 // One of the engine's ranges.
@@ -79,7 +80,14 @@ class RangeSource final : public Source {
   void read(const ReadLimits& limits, Rows* rows, Rows* tokens) override {
     auto at = range_.begin();
     for (std::size_t count = 0; count < limits.rows && at != range_.end(); ++count) {
-      if (std::exchange(has_started_, true) && ++at == range_.end()) break;
+      if (std::exchange(has_started_, true)) {
+        if (!limits.may_pause) {
+          ++at;
+        } else if (!range_.try_advance()) {
+          break;
+        }
+        if (at == range_.end()) break;
+      }
       rows->add(*at);
       if (tokens != nullptr) tokens->add(resume_token());
       if (rows->size_bytes() >= limits.bytes) break;
@@ -124,8 +132,8 @@ class Iteration final : public Dependent {
   Ref next();
   // For the asyncio interface. Copies up to `count` rows out of the engine in one call, unless some
   // are left. Returns how many next() now has at hand, whether they are the last, and whether
-  // it runs a hook.
-  Ref read_page(std::size_t count);
+  // it runs a hook. See ReadLimits for `may_pause`.
+  Ref read_page(std::size_t count, bool may_pause);
   // The caller has not seen the last `unseen` rows that next() returned from that page.
   Ref resume_token(std::size_t unseen);
   void close();

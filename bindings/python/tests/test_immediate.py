@@ -97,13 +97,32 @@ async def test_what_needs_no_thread(tmp_path, hops, mode):
     async with filled(tmp_path, mode) as db:
         for read in READS + LOOPS:
             assert await hops(lambda: read(db)) == await hops(lambda: in_snapshot(read)) == 0
-        for read in READS:
+        for read in [*READS, *LOOPS, lambda tx: listed(tx.group("d:00", by="odd"))]:
             assert await hops(lambda: db.transact(read)) == 0
         async with db.transaction() as tx:
             for write in WRITES:
                 assert await hops(lambda: write(tx)) == 0
         assert await hops(lambda: db.transact(read_and_write)) == 1  # the commit
         assert await hops(lambda: db.set("k", 1)) == 1
+
+
+@pytest.mark.parametrize("scan", [
+    lambda tx: tx.items("d:"), lambda tx: tx.find("d:", "n >= 0", sort="n"),
+    lambda tx: tx.find("d:", "n >= 0", sort=["odd", "n"])])
+@pytest.mark.parametrize("mode", ["exclusive", "holder"])
+@in_loop
+async def test_a_loop_that_writes_needs_no_thread(tmp_path, hops, mode, scan):
+    async def move_rows():
+        async with db.transaction() as tx:
+            keys = []
+            async for key, _ in scan(tx):
+                keys.append(key)
+                await tx.patch(key, {"$inc": {"n": 1000}})
+            assert sorted(keys) == [key for key, _ in ENTRIES]
+            await tx.rollback()
+
+    async with filled(tmp_path, mode) as db:
+        assert await hops(move_rows) <= 1  # to end a large transaction
 
 
 @pytest.mark.parametrize("mode", ["guest", "server"])
@@ -374,13 +393,14 @@ def test_the_loop_never_waits_for_the_disk(tmp_path):
         async def read(db):
             return ((await db.get("d:02000"))["n"], (await db.find_one("d:", "n = 7")).key,
                     len([row async for row in db.find("d:", "n < 30", sort="-n")]),
-                    len(await db.values("d:").to_list()), await db.count("d:"))
+                    len(await db.values("d:").to_list()), await db.count("d:"),
+                    sum([row["n"] async for row in db.values("d:02", reverse=True)]))
 
         ROUND, BEGUN = 2, 3
         asyncio.run(main(), debug=False)
     """
     output = run(*python_command(script, tmp_path / "db"), env=SlowDisk(tmp_path).env)
-    assert output == "(2000, 'd:00007', 30, 3000, 3000) " * 2 + "True\n"
+    assert output == "(2000, 'd:00007', 30, 3000, 3000, 2499500) " * 2 + "True\n"
 
 
 @in_loop
