@@ -170,13 +170,15 @@ class Cursor(Wrapper, AsyncIterator[T]):
         return self._runner
 
     def _fetch(self, count: int) -> Coroutine[Any, Any, None]:
+        def at_once(_: object) -> Any:
+            return buffer.try_fetch(count)
+
         def on_thread(*_: object) -> Coroutine[Any, Any, None]:
             return self._queue().run(functools.partial(buffer.fetch, count))
 
         buffer = self._blocking
         if buffer.cursor is not None and not self._reads_ahead:
-            return self._runner.call(lambda _: buffer.try_fetch(count), buffer.arguments[:1],
-                                     None, None, on_thread)
+            return self._runner.call(at_once, buffer.arguments[:1], None, None, on_thread)
         # A refusal ends other cursors, so only one that can be opened again takes the risk.
         if buffer.cursor is not None or self._is_queued:
             return on_thread()
