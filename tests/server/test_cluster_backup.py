@@ -1,7 +1,9 @@
 """Backing up a cluster shard by shard, and founding another from the backups."""
+import fcntl
 import json
 import os
 import pathlib
+import threading
 
 from client import Error
 from programs import run_program
@@ -115,3 +117,15 @@ def test_the_indexes_of_a_standalone_folder_are_adopted(make_cluster):
     assert client("ASH.INDEX", "REBUILD", "by_age") == client("ASH.INDEX", "DROP", "spare") == "OK"
     assert node.stop() == 0
     assert index_names(cluster.start().client()) == [b"by_age"]
+
+
+def test_a_backup_waits_a_moment_for_the_lock_of_its_folder(make_cluster):
+    cluster = make_cluster(nodes=1, shards=1).start()
+    [backup] = cluster.client()("ASH.CLUSTER", "BACKUP")
+    client = cluster.nodes[0].connect()
+    with open(pathlib.Path(fields_of(backup)["folder"].decode()) / "LOCK", "r+b") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        assert "LOCK: locked by" in str(client("ASH.CLUSTER", "BACKUP"))
+        threading.Timer(0.5, lock.close).start()
+        [backup] = client("ASH.CLUSTER", "BACKUP")
+    assert fields_of(backup)["number"] == 2

@@ -287,9 +287,7 @@ void ShardBackups::run(const Replica& replica, Running* backup) {
     backup->result =
         redis::back_up_shard(server, *replica.shard, {await_pause, [&] { backup->begun.set(); }});
   }
-  // In a shared backup folder, the former leader may still have the lock.
-  if (!lease || is_given_up || backup->result.status().is(StatusCode::kBusy))
-    backup->result = redis::try_again("the shard has moved");
+  if (!lease || is_given_up) backup->result = redis::try_again("the shard has moved");
   backup->is_over = true;
   backup->opened.set();
   backup->begun.set();

@@ -1,9 +1,11 @@
 #include "server/admin/backups.h"
 
+#include <chrono>
 #include <ctime>
 #include <exception>
 #include <new>
 #include <string>
+#include <thread>
 
 #include "base/background_thread.h"
 #include "base/try.h"
@@ -66,6 +68,11 @@ Result<BackupInfo> back_up_shard(const ServerState& state, const Shard& shard,
   const std::string folder = backup_folder_of(state, shard);
   const bool is_cut_off = state.router == nullptr && shard.is_following && !state.gauges.is_link_up;
   Result<BackupInfo> backup = take_backup(state, shard, folder, hooks);
+  // In a shared backup folder, the shard's former leader may have the lock for a moment.
+  for (int waits = 0; hooks.on_moment && is_locked_out(backup.status()) && waits < 30; ++waits) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    backup = take_backup(state, shard, folder, hooks);
+  }
   if (!backup.ok()) {
     const std::string error = backup.status().to_string();
     state.log(LogLevel::kError, "backup failed", {{"folder", folder}, {"error", error}});
