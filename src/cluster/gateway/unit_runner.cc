@@ -13,6 +13,7 @@
 #include "cluster/span/unique_values.h"
 #include "commands/script/script_cache.h"
 #include "env/read_ahead.h"
+#include "query/listed_keys.h"
 #include "server/run/writer.h"
 
 namespace ashlar::cluster {
@@ -145,6 +146,10 @@ Status UnitRunner::run_transaction(Frame frame, const Unit& unit, WriteId* id,
     frame.memory_divisor = 1;
     result = run_locked(frame, unit, id, &lacks_memory);
   }
+  // The command has succeeded, so it could not advise on its commit.
+  if (!lacks_memory && redis::kind_of(result.status()) == redis::ErrorKind::kTooLarge &&
+      unit.kind == Unit::Kind::kCommand && (unit.flags & redis::kQuery) != 0 && unit.writes())
+    return advise_batches("{}", Status::too_large(redis::error_of(result.status()).message));
   ASHLAR_TRY_ASSIGN(*work, std::move(result));
   frame.client.database = work->database;
   return {};
