@@ -102,8 +102,9 @@ Status add_add_to_set(UpdatePath path, const JsonValue& operand, JsonUpdate* upd
   JsonValue::Array unless;
   if (has_member(operand, is_push_modifier)) {
     const JsonValue* const listed = operand.find("$unless");
-    if (listed != nullptr && listed->is_array()) unless = listed->as_array();
-    if (operand.as_object().size() != (unless.empty() ? 1 : 2) || operand.find("$each") == nullptr)
+    const bool has_list = listed != nullptr && listed->is_array();
+    if (has_list) unless = listed->as_array();
+    if (operand.as_object().size() != (has_list ? 2 : 1) || operand.find("$each") == nullptr)
       return Status::invalid_argument("its modifiers are $each and $unless, each with a list");
     ASHLAR_TRY_ASSIGN(elements, each_of(operand));
   }
