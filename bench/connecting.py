@@ -29,15 +29,16 @@ DOCUMENTS = 20_000
 CALLS_PER_CLOCK_READING = 50
 TURN_SECONDS = 0.2
 WRITERS = 4
+COPIES = 25  # of the documents, in a large store
 
 Entries = list[tuple[str, Any]]
 Opener = Callable[[], Any]
 dumps = json.JSONEncoder(separators=(",", ":")).encode
 
 
-def ashlar(function: str, target: Path | str, durability: str) -> Opener:
+def ashlar(function: str, target: Path | str, durability: str, **options: int) -> Opener:
     return lambda: getattr(importlib.import_module("ashlar"), function)(
-        target, durability=durability)
+        target, durability=durability, **options)
 
 
 class Sqlite:
@@ -88,12 +89,16 @@ class Client:
 
     def load(self, count: int = 0) -> None:
         for _ in range(max(1, count // len(self.entries))):
-            self.store.update(self.entries)
+            for start in range(0, len(self.entries), DOCUMENTS // 4):
+                self.store.update(self.entries[start:start + DOCUMENTS // 4])
 
     def sets(self, count: int) -> None:
         put = self.store.set
         for key, value in itertools.islice(self.upcoming, count):
             put(key, value)
+
+    def batches(self, count: int) -> None:
+        self.store.update(list(itertools.islice(self.upcoming, count)))
 
     def gets(self, count: int) -> None:
         get = self.store.get
@@ -168,7 +173,28 @@ def compare_with_sqlite(setup: Setup, entries: Entries) -> None:
     with (clients(ashlar("connect", setup.folder / "shared", "disk"), entries, WRITERS) as own,
           clients(functools.partial(Sqlite, setup.folder / "sqlite"), entries, WRITERS) as peer):
         print_row(setup, f"{WRITERS} processes, `disk` | sqlite3", "sets", own, peer, "1.5, 3")
-        print_row(setup, "a guest | sqlite3", "gets", own[-1:], peer[-1:], "")
+        print_row(setup, "a guest | sqlite3", "gets", own[-1:], peer[-1:], "2, 5")
+
+
+def multiply(entries: Entries) -> Entries:
+    return [(f"{copy}:{key}", value) for copy in range(COPIES) for key, value in entries]
+
+
+def compare_beyond_memory(setup: Setup, entries: Entries) -> None:
+    opener = ashlar("connect", setup.folder / "small", "process", memory_budget=16 << 20)
+    with (clients(opener, entries, 2) as own,
+          clients(functools.partial(Sqlite, setup.folder / "large"), entries) as peer):
+        print_row(setup, f"a guest, {len(entries):,} documents in 16 MiB | sqlite3", "gets",
+                  own[-1:], peer, "0.6, 1")
+
+
+def compare_holders(setup: Setup, entries: Entries) -> None:
+    with (clients(ashlar("connect", setup.folder / "visited", "process"), entries, 2) as visited,
+          clients(ashlar("connect", setup.folder / "alone", "process"), entries) as alone):
+        visited[1].submit(call_client, "gets", len(entries)).result()
+        for workload, floor in ("gets", "0.85"), ("sets", "0.75"), ("batches", "0.75"):
+            print_row(setup, f"a holder with a guest, {len(entries):,} documents | without",
+                      workload, visited[:1], alone, floor)
 
 
 def compare_with_valkey(setup: Setup, entries: Entries, durability: str) -> None:
@@ -194,17 +220,17 @@ def takeover_seconds(folder: Path, entries: Entries, writes: int) -> float:
         return float(seconds)
 
 
-def peak_mib(script: str) -> float:
+def own_mib(script: str) -> float:
     status = subprocess.check_output(
         [sys.executable, "-c", f"{script}\nprint(open('/proc/self/status').read())"], text=True,
         env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)})
-    return int(status.split("VmHWM:")[1].split()[0]) / 1024
+    return int(status.split("RssAnon:")[1].split()[0]) / 1024
 
 
 def guest_mib(folder: Path, entries: Entries) -> float:
     with clients(ashlar("connect", folder, "process"), entries):
-        return peak_mib(f"import ashlar\ndb = ashlar.connect({str(folder)!r})\n"
-                        "for key, _ in db.items(): db.set(key, db[key], durability='process')")
+        return own_mib(f"import ashlar\ndb = ashlar.connect({str(folder)!r})\n"
+                       "for key, _ in db.items(): db.set(key, db[key], durability='process')")
 
 
 def report(setup: Setup, entries: Entries) -> None:
@@ -215,6 +241,8 @@ def report(setup: Setup, entries: Entries) -> None:
           "|---|---|--:|--:|--:|--:|--:|", flush=True)
     compare_with_open(setup, entries)
     compare_with_sqlite(setup, entries)
+    compare_beyond_memory(setup, multiply(entries))
+    compare_holders(setup, multiply(entries))
     if setup.programs.keys() >= {"ashlar", "valkey"}:
         for durability in "process", "disk":
             compare_with_valkey(setup, entries, durability)
@@ -224,6 +252,6 @@ def report(setup: Setup, entries: Entries) -> None:
     for writes in sorted({len(entries), max(len(entries), setup.keys)}):
         seconds = takeover_seconds(setup.folder / f"takeover{writes}", entries, writes)
         print(f"  {seconds:.3f} s after {writes:,} overwrites", flush=True)
-    guest, bare = guest_mib(setup.folder / "memory", entries), peak_mib("")
-    print(f"A guest that scans, gets and sets peaks at {guest:.1f} MiB, {guest - bare:.1f} MiB "
-          "above the interpreter (limit 16).\n", flush=True)
+    guest, bare = guest_mib(setup.folder / "memory", entries), own_mib("")
+    print(f"A guest that scans, gets and sets has {guest:.1f} MiB of its own, "
+          f"{guest - bare:.1f} MiB above the interpreter (limit 16).\n", flush=True)

@@ -1,9 +1,8 @@
 // The messages of a shared folder from any bytes. What decodes encodes to a message that decodes.
-// The same holds for the requests queued in one, and for the token of a cluster's feed.
+// The same holds for the token of a cluster's feed.
 #include <string>
 
 #include "base/check.h"
-#include "base/coding.h"
 #include "connect/wire.h"
 #include "fuzz.h"
 #include "remote/cluster_token.h"
@@ -19,11 +18,6 @@ void check_message(std::string_view bytes) {
   sharing::encode(message, &encoded);
   Message again;
   ASHLAR_CHECK(sharing::decode(encoded, &again).ok());
-  if constexpr (requires { message.queued; }) {
-    ASHLAR_CHECK(again.queued == message.queued && again.scan == message.scan);
-    for (ByteReader in(message.queued); in.left() > 0 && in.ok();)
-      check_message<Message>(in.prefixed());
-  }
 }
 
 }  // namespace

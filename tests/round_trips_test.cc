@@ -3,6 +3,7 @@
 // file.
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <sys/socket.h>
 #include <sys/uio.h>
 
 #include <atomic>
@@ -25,6 +26,7 @@ namespace {
 thread_local bool has_sent = false;
 thread_local int round_trips = 0;
 std::atomic<bool> holds_syncs{false};
+std::atomic<int> clock_error_seconds{0};
 
 }  // namespace
 
@@ -32,6 +34,8 @@ std::atomic<bool> holds_syncs{false};
 extern "C" {
 ssize_t __real_send(int descriptor, const void* bytes, size_t size, int flags);
 ssize_t __real_recv(int descriptor, void* bytes, size_t size, int flags);
+ssize_t __real_recvmsg(int descriptor, msghdr* message, int flags);
+int __real_clock_gettime(clockid_t clock, timespec* time);
 int __real_fdatasync(int descriptor);
 ssize_t __real_pwritev2(int descriptor, const iovec* pieces, int count, off_t offset, int flags);
 
@@ -43,6 +47,17 @@ ssize_t __wrap_recv(int descriptor, void* bytes, size_t size, int flags) {
   const ssize_t received = __real_recv(descriptor, bytes, size, flags);
   if (received > 0 && std::exchange(has_sent, false)) ++round_trips;
   return received;
+}
+ssize_t __wrap_recvmsg(int descriptor, msghdr* message, int flags) {
+  const ssize_t received = __real_recvmsg(descriptor, message, flags);
+  if (received > 0 && std::exchange(has_sent, false)) ++round_trips;
+  return received;
+}
+int __wrap_clock_gettime(clockid_t clock, timespec* time) {
+  const int result = __real_clock_gettime(clock, time);
+  if (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE)
+    time->tv_sec += clock_error_seconds;
+  return result;
 }
 int __wrap_fdatasync(int descriptor) {
   holds_syncs.wait(true);
@@ -119,6 +134,7 @@ class TargetTest : public testing::TestWithParam<std::string> {
 using RoundTrips = TargetTest;
 using HotKey = TargetTest;
 using HeldSyncs = TargetTest;
+using ExpiredKeys = TargetTest;
 
 std::string name_of(const testing::TestParamInfo<std::string>& target) {
   return target.param;
@@ -127,6 +143,26 @@ INSTANTIATE_TEST_SUITE_P(On, RoundTrips, testing::Values("Guest", "Server"), nam
 INSTANTIATE_TEST_SUITE_P(On, HotKey, testing::Values("Exclusive", "Holder", "Guest", "Server"),
                          name_of);
 INSTANTIATE_TEST_SUITE_P(On, HeldSyncs, testing::Values("Exclusive", "Holder", "Guest"), name_of);
+INSTANTIATE_TEST_SUITE_P(On, ExpiredKeys, testing::Values("Guest"), name_of);
+
+// [TTL-1]
+TEST_P(ExpiredKeys, StaySoInEveryProcessAfterTheClockGoesBack) {
+  const auto other = Database::connect(path).value();
+  static_cast<void>(other->snapshot());
+  for (const int step_seconds : {3, 3600}) {
+    ASSERT_OK(holder->set("brief", "1", {.ttl = 2s}));
+    EXPECT_EQ(trips_of([&] { return db->get("brief"); }), 0);
+    clock_error_seconds = step_seconds;
+    EXPECT_CODE(db->get("brief"), kNotFound);
+    EXPECT_EQ(trips_of([&] { return db->exists("brief"); }), 0);
+    clock_error_seconds = 0;
+    for (Database* const each : {other.get(), holder.get(), db.get()})
+      EXPECT_FALSE(*each->exists("brief")) << step_seconds;
+  }
+  ASSERT_OK(db->transact([](Transaction& tx) { return tx.set("brief", "2", 100s); }));
+  EXPECT_GT(other->ttl("brief").value(), 90s);
+  EXPECT_LE(holder->ttl("brief").value(), 100s);
+}
 
 TEST_P(RoundTrips, WritesTravelWithTheCommit) {
   const auto write = [](Transaction& tx) -> Status {
@@ -141,10 +177,10 @@ TEST_P(RoundTrips, WritesTravelWithTheCommit) {
   };
   EXPECT_EQ(trips_of_body(write), is_server() ? 2 : 1);
   EXPECT_EQ(trips_of_body([&](Transaction& tx) {
-              EXPECT_EQ(trips_of([&] { return tx.get("batch"); }), 1);
+              EXPECT_EQ(trips_of([&] { return tx.get("batch"); }), is_server() ? 1 : 0);
               return write(tx);
             }),
-            2);
+            is_server() ? 2 : 1);
   EXPECT_EQ(*db->count("added:"), 2U);
   EXPECT_EQ(*db->count(), 102U);
 }
@@ -163,7 +199,7 @@ TEST_P(RoundTrips, ADocumentThatWasReadIsPatchedWithoutOne) {
       ASHLAR_TRY(read(tx));
       return like(tx, "d:100");
     };
-    EXPECT_EQ(trips_of_body(body), 2);
+    EXPECT_EQ(trips_of_body(body), is_server() ? 2 : 1);
   }
   EXPECT_EQ(likes_of("d:100"), 4);
 }
@@ -174,7 +210,7 @@ TEST_P(RoundTrips, AHundredRowsTakeAtMostTwo) {
     EXPECT_EQ(tx.prefix("d:").to_vector().size(), 100U);
     EXPECT_EQ(tx.prefix("d:", true).to_vector().size(), 100U);
     EXPECT_EQ(tx.find("d:", "likes = 0").to_vector().size(), 100U);
-    EXPECT_LE(round_trips - before, 3 * 2);
+    EXPECT_LE(round_trips - before, is_server() ? 3 * 2 : 0);
     return Status();
   };
   EXPECT_OK(db->transact(scan));

@@ -152,9 +152,9 @@ TEST_P(SameResults, ARetryRepeatsConflictsUpToItsLimit) {
   EXPECT_FALSE(*db->exists("k"));
 }
 
-TEST_P(SameResults, OnlyAnEngineInThisProcessAnswersImmediately) {
+TEST_P(SameResults, OnlyReadsInThisProcessAreAnsweredImmediately) {
   add_users();
-  const bool is_local = GetParam() == "Exclusive" || GetParam() == "Holder";
+  const bool is_local = !GetParam().starts_with("Server");
   const Snapshot snapshot = db->snapshot();
   Transaction tx = db->begin();
   const std::function<Status()> calls[] = {

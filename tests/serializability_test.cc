@@ -6,15 +6,21 @@
 // milliseconds, and until ASHLAR_TRANSACTIONS transactions have committed.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <array>
 #include <atomic>
 #include <chrono>
+#include <fstream>
 #include <functional>
+#include <iterator>
 #include <memory>
+#include <sstream>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "ashlar/database.h"
+#include "support/child_process.h"
 #include "support/expect.h"
 #include "support/history_checker.h"
 #include "support/random.h"
@@ -59,6 +65,7 @@ class Client {
     Transaction transaction = database_.begin(options);
     Status status = body(*this, transaction);
     maybe_yield(random_);
+    if (status.ok() && before_commit) before_commit(seen_);
     if (status.ok()) status = transaction.commit();
     seen_.end_ns = now_ns();
     seen_.committed = status.ok();
@@ -76,6 +83,8 @@ class Client {
 
   void note(ObservedOperation operation) { seen_.operations.push_back(std::move(operation)); }
   const std::vector<ObservedTransaction>& history() const { return history_; }
+
+  std::function<void(const ObservedTransaction&)> before_commit;
 
  private:
   Database& database_;
@@ -328,6 +337,100 @@ TEST_F(Serializability, SnapshotIsolationShowsWriteSkewAndNothingElse) {
   }
   ASSERT_TRUE(anomaly);
   EXPECT_EQ(anomaly->name, "G2") << anomaly->description;
+}
+
+// --- Processes of a shared folder, which are killed ----------------------------------------------
+
+// A journal has a line for each transaction before its commit, and its outcome at the line's end.
+[[noreturn]] void append_until_killed(Database& database, Client& client, std::ofstream journal) {
+  constexpr uint64_t kNsOfAnAttempt = 250'000;  // so that all workers are at the same keys
+  client.before_commit = [&](const ObservedTransaction& seen) {
+    std::ostringstream line;
+    line << '\n' << seen.begin_ns << ' ' << seen.operations.size();
+    for (const ObservedOperation& each : seen.operations) {
+      line << ' ' << (each.kind == Kind::kAppend) << ' ' << each.key << ' ' << each.value << ' '
+           << each.list.size();
+      for (const uint64_t value : each.list) line << ' ' << value;
+    }
+    journal << line.str() << " ; " << std::flush;
+  };
+  while (true) {
+    client.attempt(now_ns() / kNsOfAnAttempt % kAttemptsOfARound, mixed<append, list_seen>, {});
+    if (testing::Test::HasFailure()) break;
+    journal << client.history().back().committed << ' ' << now_ns() << " ; " << std::flush;
+    if (client.random().one_in(100))
+      EXPECT_OK(client.random().one_in(5) ? database.compact() : database.flush());
+  }
+  ::_exit(1);
+}
+
+// A transaction without an outcome has committed if `last` has seen a value of it.
+void add_journal(std::ifstream journal, const ObservedTransaction& last,
+                 std::vector<ObservedTransaction>* history) {
+  const auto is_stored = [&](const ObservedOperation& each) {
+    return each.kind == Kind::kAppend &&
+           std::ranges::contains(last.operations.at(each.key).list, each.value);
+  };
+  for (std::string text; std::getline(journal, text);) {
+    std::istringstream line(text);
+    const auto number = [&] { return *std::istream_iterator<uint64_t>(line); };
+    const auto marks = std::ranges::count(text, ';');
+    if (marks == 0) continue;
+    ObservedTransaction& seen = history->emplace_back(number());
+    seen.operations.resize(number());
+    for (ObservedOperation& each : seen.operations) {
+      each = {number() != 0 ? Kind::kAppend : Kind::kReadList, static_cast<uint32_t>(number()),
+              number(), 0, std::vector<uint64_t>(number())};
+      std::ranges::generate(each.list, number);
+    }
+    line.ignore(2);
+    seen.committed = marks > 1 ? number() != 0 : std::ranges::any_of(seen.operations, is_stored);
+    seen.end_ns = marks > 1 ? number() : last.begin_ns;
+  }
+}
+
+// Any worker may be the holder.
+TEST(SerializabilityOfProcesses, ListsHaveASerialOrderAcrossKills) {
+  constexpr int kWorkersOfARound = 24;
+  const uint64_t seed = test_seed();
+  SCOPED_TRACE(seed_text(seed));
+  Random random(seed);
+  const ConnectOptions options{{.memory_budget = 32 << 20, .durability = Durability::kProcess},
+                               std::chrono::minutes(1)};
+  const auto end =
+      Clock::now() + std::chrono::milliseconds(environment_number("ASHLAR_MS", 5000) / 4);
+  uint64_t committed = 0;
+  uint64_t kills = 0;
+  do {
+    const TemporaryFolder folder;
+    std::array<std::unique_ptr<ChildProcess>, 4> workers;
+    for (uint64_t number = 0; number < kWorkersOfARound; ++number) {
+      std::unique_ptr<ChildProcess>& worker =
+          workers[number < workers.size() ? number : random.below(workers.size())];
+      if (worker != nullptr) {
+        std::this_thread::sleep_for(std::chrono::milliseconds(random.below(40)));
+        ASSERT_EQ(::waitpid(worker->id(), nullptr, WNOHANG), 0) << "a worker has failed";
+        ++kills;
+      }
+      worker = std::make_unique<ChildProcess>([&, own_seed = random.next()]() -> bool {
+        next_value = (number + 1) << 24;
+        const auto database = Database::connect(folder / "db", options).value();
+        Client client(*database, 0, own_seed);
+        append_until_killed(*database, client, std::ofstream(folder / std::to_string(number)));
+      });
+    }
+    workers = {};
+    const auto database = Database::connect(folder / "db", options).value();
+    Client last(*database, 0, 0);
+    last.attempt(0, read_everything<list_seen>, {});
+    std::vector<ObservedTransaction> history = last.history();
+    for (int number = 0; number < kWorkersOfARound; ++number)
+      add_journal(std::ifstream(folder / std::to_string(number)), last.history().at(0), &history);
+    const auto anomaly = find_anomaly(history);
+    ASSERT_FALSE(anomaly) << anomaly->name << ": " << anomaly->description;
+    for (const ObservedTransaction& each : history) committed += each.committed ? 1 : 0;
+  } while (Clock::now() < end || committed < 100);
+  std::cout << committed << " commits, " << kills << " kills\n";
 }
 
 // --- Sums over ranges ----------------------------------------------------------------------------

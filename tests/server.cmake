@@ -17,7 +17,7 @@ endif()
 ashlar_test(round_trips)
 target_link_libraries(round_trips_test PRIVATE ashlar_connect)
 target_link_options(round_trips_test PRIVATE
-  LINKER:--wrap=send,--wrap=recv,--wrap=fdatasync,--wrap=pwritev2)
+  LINKER:--wrap=send,--wrap=recv,--wrap=recvmsg,--wrap=clock_gettime,--wrap=fdatasync,--wrap=pwritev2)
 target_compile_definitions(round_trips_test PRIVATE
   ASHLAR_SERVER_PROGRAM="${PROJECT_BINARY_DIR}/tools/ashlar-server")
 add_dependencies(round_trips_test ashlar_server_program)

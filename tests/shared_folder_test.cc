@@ -127,7 +127,7 @@ TEST_F(SharedFolder, EveryAcknowledgedTransferIsThereOnceWhileHoldersAreKilled) 
   EXPECT_TRUE(db->verify()->problems.empty());
 }
 
-TEST_F(SharedFolder, ATakeoverEndsOpenObjectsButNotTheFeed) {
+TEST_F(SharedFolder, ATakeoverEndsOnlyTheTransactionsThatWrite) {
   const auto holder = start_holder();
   const auto db = connect();
   ChangeFeed feed = *db->changes({.prefix = "after"});
@@ -140,9 +140,10 @@ TEST_F(SharedFolder, ATakeoverEndsOpenObjectsButNotTheFeed) {
   ASSERT_OK(db->set("after", ""));
   EXPECT_EQ(holder_id(), ::getpid());
   EXPECT_CODE(transaction.commit(), kConflict);
-  EXPECT_CODE(db->get("1", {&snapshot}), kAborted);
-  EXPECT_LT(range.to_vector().size(), 200U);
-  EXPECT_CODE(range.status(), kAborted);
+  EXPECT_EQ(*db->count("", {&snapshot}), 200U);
+  EXPECT_CODE(db->changes({.snapshot = &snapshot}), kAborted);
+  EXPECT_EQ(range.to_vector().size(), 200U);
+  EXPECT_OK(range.status());
   EXPECT_EQ(feed.next()->changes.at(0).key, "after");
   EXPECT_EQ(*db->count(), 201U);
 }
@@ -213,14 +214,14 @@ TEST_F(SharedFolder, ADeadGuestLeavesNothingOpen) {
   const auto db = connect();
   ++board.step;
   ASSERT_TRUE(reaches(2));
-  EXPECT_EQ(db->statistics().open_transactions, 1U);
+  EXPECT_EQ(db->statistics().open_snapshots, 1U);
   guest.kill();
   EXPECT_TRUE(eventually(
       [&] { return db->statistics().open_snapshots + db->statistics().open_transactions == 0; }));
   EXPECT_FALSE(*db->exists("k"));
 }
 
-TEST_F(SharedFolder, AnOlderHolderIsRefusedByName) {
+TEST_F(SharedFolder, AHolderOfAnotherReleaseIsRefusedByName) {
   const auto locked = Database::open(path, options.database).value();
   const auto listener = sharing::Rendezvous::open(path).value()->listen().value();
   const auto refusal_after = [&](const sharing::Reply& welcome) {
@@ -232,7 +233,6 @@ TEST_F(SharedFolder, AnOlderHolderIsRefusedByName) {
     sharing::Request greeting;
     EXPECT_OK(sharing::decode(channel.receive().value_or(""), &greeting));
     EXPECT_EQ(greeting.call.key, release_name());
-    EXPECT_NE(greeting.scan, 0U);  // which releases before 0.6.0 do not understand
     sharing::encode(welcome, channel.compose());
     EXPECT_OK(channel.send());
     const Status refused = guest.get();
@@ -241,21 +241,21 @@ TEST_F(SharedFolder, AnOlderHolderIsRefusedByName) {
   };
   const std::string holder = "process " + std::to_string(::getpid()) + ", which holds " + path;
   EXPECT_TRUE(mentions(refusal_after({.status = api::mismatched_call()}),
-                       holder + ", runs a release before 0.6.0"));
-  EXPECT_TRUE(mentions(refusal_after({.answer = std::string("0.5.9")}), "runs release 0.5.9"));
+                       holder + ", runs release 0.6.0 or earlier"));
   EXPECT_TRUE(mentions(
       refusal_after({.status = Status::unsupported("too old"), .answer = std::string("9.0.0")}),
-      ": too old"));
+      "runs release 9.0.0, not " + std::string(release_name())));
 }
 
-TEST_F(SharedFolder, AnOlderGuestIsRefusedByName) {
-  constexpr uint64_t kSession = 1;
+TEST_F(SharedFolder, AGuestOfAnotherReleaseIsRefusedByName) {
   const auto holder = connect();
   const auto place = sharing::Rendezvous::open(path).value();
   const auto channel = place->dial(1min).value();
-  const auto greet_as = [&](std::string_view release) {
-    sharing::encode(sharing::Request{.session = kSession, .call = {.key = release}},
-                    channel->compose());
+  const auto greet_as = [&](std::string_view release, char wire_version = sharing::kWireVersion) {
+    std::string greeting;
+    sharing::encode(sharing::Request{.session = 1, .call = {.key = release}}, &greeting);
+    greeting[0] = wire_version;
+    channel->compose()->append(greeting);
     EXPECT_OK(channel->send());
     Result<std::string_view> message = channel->receive();
     while (message.ok() && message->empty()) message = channel->receive();  // heartbeats
@@ -263,10 +263,8 @@ TEST_F(SharedFolder, AnOlderGuestIsRefusedByName) {
     EXPECT_OK(sharing::decode(message.value_or(""), &reply));
     return reply;
   };
-  EXPECT_TRUE(mentions(greet_as("").status, "runs a release before 0.6.0"));
-  place->set(sharing::Rendezvous::guest_mark(kSession), true);
-  EXPECT_TRUE(mentions(greet_as("0.5.9").status, "runs release 0.5.9"));
-  EXPECT_OK(greet_as("").status);  // as 0.6.0 does
+  EXPECT_TRUE(mentions(greet_as("", 1).status, "runs release 0.6.0 or earlier"));
+  EXPECT_TRUE(mentions(greet_as("9.0.0").status, "runs release 9.0.0"));
   EXPECT_EQ(std::get<std::string>(greet_as(release_name()).answer), release_name());
 }
 

@@ -88,12 +88,13 @@ void ChangeFeed::interrupt() {
   state_->interrupt();
 }
 
-Result<ChangeFeed> open_engine_feed(Engine& engine, const ChangeOptions& options) {
+Result<ChangeFeed> open_engine_feed(Engine& engine, const ChangeOptions& options,
+                                    std::optional<uint64_t> sequence) {
   ASHLAR_TRY(engine.check_process());
   if (engine.is_foreign(options.snapshot)) return engine.refuse_snapshot();
   if (!engine.read_only()) ASHLAR_TRY(engine.require_history());
   FeedPoint after{options.snapshot != nullptr ? options.snapshot->sequence()
-                                              : engine.last_visible()};
+                                              : sequence.value_or(engine.last_visible())};
   if (!options.after.empty()) {
     ASHLAR_TRY_ASSIGN(after, point_of_token(engine, options.after));
   }

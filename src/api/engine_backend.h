@@ -25,6 +25,7 @@ class EngineBackend : public DatabaseBackend {
       : engine_(engine), indexes_(indexes), snapshot_(snapshot) {}
 
   Engine& engine() const { return engine_; }
+  IndexCatalogue& catalogue() const { return indexes_; }
 
   Status get(Bytes key, std::string* value) final;
   Result<PinnedValue> get_pinned(Bytes key, const std::shared_ptr<void>* leases) final;

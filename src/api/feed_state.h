@@ -19,7 +19,8 @@ class ChangeFeed::State {
 
 class Engine;
 
-// As Database::changes(). The engine must outlive the feed.
-Result<ChangeFeed> open_engine_feed(Engine& engine, const ChangeOptions& options);
+// As Database::changes(). The engine must outlive the feed. `sequence` stands for a snapshot.
+Result<ChangeFeed> open_engine_feed(Engine& engine, const ChangeOptions& options,
+                                    std::optional<uint64_t> sequence = {});
 
 }  // namespace ashlar

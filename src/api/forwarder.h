@@ -14,30 +14,32 @@ namespace ashlar::api {
 template <typename Interface, typename Target = Backend>
 class Forwarder : public Interface {
  public:
-  Status get(Bytes key, std::string* value) override { return read(&Target::get, key, value); }
+  Status get(Bytes key, std::string* value) override { return look_up(&Target::get, key, value); }
   Status get_many(const std::vector<Bytes>& keys, bool is_loose, Values* values) override {
-    return read(&Target::get_many, keys, is_loose, values);
+    return look_up(&Target::get_many, keys, is_loose, values);
   }
-  Result<bool> exists(Bytes key) override { return read(&Target::exists, key); }
+  Result<bool> exists(Bytes key) override { return look_up(&Target::exists, key); }
   Result<CollectionValue> get_collection(Bytes key) override {
-    return read(&Target::get_collection, key);
+    return look_up(&Target::get_collection, key);
   }
-  Result<TimeLeft> ttl(Bytes key) override { return read(&Target::ttl, key); }
-  Result<Deadline> expires_at_ms(Bytes key) override { return read(&Target::expires_at_ms, key); }
+  Result<TimeLeft> ttl(Bytes key) override { return look_up(&Target::ttl, key); }
+  Result<Deadline> expires_at_ms(Bytes key) override {
+    return look_up(&Target::expires_at_ms, key);
+  }
   Scan range(const RangeCall& call) override {
     return via_scan([&call](Target& target) { return target.range(call); });
   }
   Result<uint64_t> count_range(Bytes from, Bytes to) override {
-    return read(&Target::count_range, from, to);
+    return look_up(&Target::count_range, from, to);
   }
   Scan query(const QueryCall& call) override {
     return via_scan([&call](Target& target) { return target.query(call); });
   }
   Result<uint64_t> count_where(const QueryCall& call) override {
-    return read(&Target::count_where, call);
+    return look_up(&Target::count_where, call);
   }
   Result<Explanation> explain(const QueryCall& call) override {
-    return read(&Target::explain, call);
+    return look_up(&Target::explain, call);
   }
   Result<std::string> feed_token(Bytes prefix) override {
     return read(&Target::feed_token, prefix);
@@ -80,26 +82,36 @@ class Forwarder : public Interface {
   // Returns use(target), or a failure without calling it. It may call it again after a failure.
   // `write` is null unless the call changes keys.
   virtual Status via(const WriteOptions* write, const Use& use) = 0;
+  // The same for the reads of keys and documents.
+  virtual Status via_read(const Use& use) { return via(nullptr, use); }
   virtual Scan via_scan(const Open& open) { return forward(nullptr, open); }
 
-  // Invokes `call` on the target, with these arguments.
+  // These invoke `call` on the target, with these arguments.
+  auto forward(const WriteOptions* write, const auto& call, const auto&... arguments) {
+    return through([&](const Use& use) { return via(write, use); }, call, arguments...);
+  }
+  auto read(const auto& call, const auto&... arguments) {
+    return forward(nullptr, call, arguments...);
+  }
+
+ private:
+  auto look_up(const auto& call, const auto&... arguments) {
+    return through([this](const Use& use) { return via_read(use); }, call, arguments...);
+  }
   template <typename Call, typename... Arguments>
-  auto forward(const WriteOptions* write, const Call& call, const Arguments&... arguments)
+  static auto through(const auto& route, const Call& call, const Arguments&... arguments)
       -> std::invoke_result_t<const Call&, Target&, const Arguments&...> {
     const auto run = [&](Target& target) { return std::invoke(call, target, arguments...); };
     using Outcome = decltype(run(std::declval<Target&>()));
     if constexpr (std::is_same_v<Outcome, Status>) {
-      return via(write, std::cref(run));  // a reference takes no allocation
+      return route(std::cref(run));  // a reference takes no allocation
     } else {
       std::optional<Outcome> outcome;
       const auto keep = [&](Target& target) { return outcome.emplace(run(target)).status(); };
-      ASHLAR_TRY(via(write, std::cref(keep)));
-      // NOLINTNEXTLINE(bugprone-unchecked-optional-access): via() has called it
+      ASHLAR_TRY(route(std::cref(keep)));
+      // NOLINTNEXTLINE(bugprone-unchecked-optional-access): the route has called it
       return *std::move(outcome);
     }
-  }
-  auto read(const auto& call, const auto&... arguments) {
-    return forward(nullptr, call, arguments...);
   }
 };
 

@@ -146,11 +146,48 @@ Result<HugeBuffer> HugeBuffer::allocate(std::size_t bytes, MemoryUse use, Memory
 
 Result<HugeBuffer> HugeBuffer::allocate_used(std::size_t bytes, MemoryUse use, MemoryBudget* budget,
                                              PageSize pages) {
+  if (budget != nullptr && budget->shared_memory() != nullptr)
+    return allocate_image(bytes, budget, pages);
   const std::size_t size = whole_pages(bytes);
   const auto used = budget == nullptr ? SpareMemory::Piece() : budget->spare_memory().take(size);
   if (used.data == nullptr) return allocate(bytes, use, budget, pages);
   return HugeBuffer(used.data, size, use, budget,
                     used.is_of_huge_pages ? PageSize::kHuge : PageSize::kSmall);
+}
+
+Result<HugeBuffer> HugeBuffer::allocate_shared(std::size_t bytes, MemoryUse use,
+                                               MemoryBudget* budget) {
+  SharedMemory& memory = *budget->shared_memory();
+  const std::size_t size = whole_pages(bytes);
+  ASHLAR_TRY_ASSIGN(const uint64_t offset, memory.allocate(size));
+  Result<HugeBuffer> buffer = map(memory.descriptor(), {offset, size}, true);
+  if (!buffer.ok()) {
+    memory.shrink(offset, 0);
+    return buffer;
+  }
+  buffer->use_ = use;
+  buffer->budget_ = budget;
+  buffer->shared_offset_ = offset;
+  budget->reserve(use, size);
+  return buffer;
+}
+
+Result<HugeBuffer> HugeBuffer::allocate_image(std::size_t bytes, MemoryBudget* budget,
+                                              PageSize pages) {
+  if (budget != nullptr && budget->shared_memory() != nullptr) {
+    if (auto shared = allocate_shared(bytes, MemoryUse::kTable, budget); shared.ok()) return shared;
+  }
+  return allocate(bytes, MemoryUse::kTable, budget, pages);
+}
+
+Result<HugeBuffer> HugeBuffer::map(int descriptor, SharedRange range, bool is_writable) {
+  ASHLAR_TRY_ASSIGN(char* const data, map_pages(range.bytes));
+  HugeBuffer buffer(data, range.bytes, MemoryUse::kTable, nullptr, PageSize::kSmall);
+  if (mmap(data, range.bytes, PROT_READ | (is_writable ? PROT_WRITE : 0), MAP_SHARED | MAP_FIXED,
+           descriptor, static_cast<off_t>(range.offset)) == MAP_FAILED)
+    return no_memory(range.bytes);
+  madvise(data, range.bytes, MADV_DONTFORK);  // a child would keep the whole file alive
+  return buffer;
 }
 
 HugeBuffer::HugeBuffer(char* data, std::size_t size, MemoryUse use, MemoryBudget* budget,
@@ -179,7 +216,7 @@ Status HugeBuffer::grow(std::size_t bytes) {
   const std::size_t size = whole_pages(bytes);
   if (size <= size_) return {};
   // Pages of different sizes are several mappings to the system, which moves one at a time.
-  if (huge_bytes_ > 0) return grow_by_copying(size);
+  if (huge_bytes_ > 0 || is_shared()) return grow_by_copying(size);
   ASHLAR_TRY_ASSIGN(char* const data, map_pages(size));
   if (mremap(data_, size_, size, MREMAP_MAYMOVE | MREMAP_FIXED, data) == MAP_FAILED) {
     const Status failed = no_memory(size);
@@ -194,7 +231,8 @@ Status HugeBuffer::grow(std::size_t bytes) {
 }
 
 Status HugeBuffer::grow_by_copying(std::size_t bytes) {
-  ASHLAR_TRY_ASSIGN(HugeBuffer larger, allocate(bytes, use_, budget_, pages_));
+  ASHLAR_TRY_ASSIGN(HugeBuffer larger, is_shared() ? allocate_image(bytes, budget_, pages_)
+                                                   : allocate(bytes, use_, budget_, pages_));
   larger.take_pages(0, size_);
   std::memcpy(larger.data_, data_, size_);
   swap(larger);
@@ -205,9 +243,11 @@ HugeBuffer::~HugeBuffer() {
   if (data_ == nullptr) return;
   if (budget_ != nullptr) {
     budget_->release(use_, size_);
-    if (budget_->spare_memory().keep({data_, pages() == PageSize::kHuge}, size_)) return;
+    if (!is_shared() && budget_->spare_memory().keep({data_, pages() == PageSize::kHuge}, size_))
+      return;
   }
   unmap_pages(data_, size_);
+  if (budget_ != nullptr && is_shared()) budget_->shared_memory()->shrink(shared_offset_, 0);
 }
 
 void HugeBuffer::take_pages(std::size_t offset, std::size_t bytes) {
@@ -262,6 +302,7 @@ void HugeBuffer::shrink(std::size_t bytes) {
   unmap_pages(data_ + mapped, whole_system_pages(size_) - mapped);
   std::memset(data_ + keep, 0, mapped - keep);  // grow() adds zeros
   if (budget_ != nullptr) budget_->release(use_, size_ - keep);
+  if (budget_ != nullptr && is_shared()) budget_->shared_memory()->shrink(shared_offset_, keep);
   size_ = keep;
   huge_bytes_ = std::min(huge_bytes_, keep);
 }

@@ -40,6 +40,13 @@ class HugeBuffer {
   // has ended, whatever it holds, if the budget has some.
   static Result<HugeBuffer> allocate_used(std::size_t bytes, MemoryUse use, MemoryBudget* budget,
                                           PageSize pages = PageSize::kHuge);
+  // From the budget's shared_memory(), which must exist, in small pages.
+  static Result<HugeBuffer> allocate_shared(std::size_t bytes, MemoryUse use, MemoryBudget* budget);
+  // For the image of a file. It is shared if the budget has such memory and that has room.
+  static Result<HugeBuffer> allocate_image(std::size_t bytes, MemoryBudget* budget,
+                                           PageSize pages = PageSize::kHuge);
+  // A part of another's SharedMemory. It is not itself shared, and counts in no budget.
+  static Result<HugeBuffer> map(int descriptor, SharedRange range, bool is_writable = false);
 
   HugeBuffer(HugeBuffer&& other) noexcept { swap(other); }
   HugeBuffer& operator=(HugeBuffer&& other) noexcept {
@@ -56,6 +63,8 @@ class HugeBuffer {
   // kHuge or kSmall: what it is of, or mostly.
   PageSize pages() const { return huge_bytes() > size_ / 2 ? PageSize::kHuge : PageSize::kSmall; }
   explicit operator bool() const { return data_ != nullptr; }
+  bool is_shared() const { return shared_offset_ != kPrivate; }
+  SharedRange shared_range() const { return {shared_offset_, size_}; }
 
   // Gives up the memory, which is the caller's from then on, until take_over() makes a buffer of it
   // again. Not of a buffer that a budget knows of.
@@ -84,6 +93,8 @@ class HugeBuffer {
   void take_huge_piece(std::size_t offset);
 
  private:
+  static constexpr uint64_t kPrivate = UINT64_MAX;
+
   HugeBuffer(char* data, std::size_t size, MemoryUse use, MemoryBudget* budget, PageSize pages);
   bool is_quick() const { return pages_ == PageSize::kQuick || pages_ == PageSize::kQuickInOrder; }
   void populate(std::size_t from, std::size_t to);
@@ -95,6 +106,7 @@ class HugeBuffer {
     std::swap(use_, other.use_);
     std::swap(budget_, other.budget_);
     std::swap(pages_, other.pages_);
+    std::swap(shared_offset_, other.shared_offset_);
   }
 
   char* data_ = nullptr;
@@ -103,6 +115,7 @@ class HugeBuffer {
   MemoryUse use_ = MemoryUse::kTable;
   MemoryBudget* budget_ = nullptr;
   PageSize pages_ = PageSize::kHuge;
+  uint64_t shared_offset_ = kPrivate;
 };
 
 }  // namespace ashlar

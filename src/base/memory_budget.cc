@@ -1,8 +1,16 @@
 #include "base/memory_budget.h"
 
 #include "base/check.h"
+#include "base/try.h"
 
 namespace ashlar {
+
+Status MemoryBudget::begin_sharing() {
+  if (shared_owner_ != nullptr) return {};
+  ASHLAR_TRY_ASSIGN(shared_owner_, SharedMemory::create());
+  shared_ = shared_owner_.get();
+  return {};
+}
 
 bool MemoryBudget::try_reserve(MemoryUse use, std::size_t bytes) {
   std::size_t used = used_.load(std::memory_order_relaxed);

@@ -5,7 +5,9 @@
 #include <array>
 #include <atomic>
 #include <cstddef>
+#include <memory>
 
+#include "base/shared_memory.h"
 #include "base/spare_memory.h"
 
 namespace ashlar {
@@ -47,6 +49,10 @@ class MemoryBudget {
     return by_use_[static_cast<std::size_t>(use)].load(std::memory_order_relaxed);
   }
   SpareMemory& spare_memory() { return spare_memory_; }
+  // From now on memtables and images come from shared_memory(). One thread at a time.
+  Status begin_sharing();
+  // Null before that.
+  SharedMemory* shared_memory() const { return shared_.load(std::memory_order_acquire); }
 
  private:
   static constexpr std::size_t kMostSpareBytes = std::size_t{256} << 20;
@@ -55,6 +61,8 @@ class MemoryBudget {
   std::atomic<std::size_t> extra_{0};
   std::atomic<std::size_t> used_{0};
   std::array<std::atomic<std::size_t>, static_cast<std::size_t>(MemoryUse::kCount)> by_use_{};
+  std::unique_ptr<SharedMemory> shared_owner_;
+  std::atomic<SharedMemory*> shared_{nullptr};
   SpareMemory spare_memory_;  // last, as its end releases what it has
 };
 

@@ -1,7 +1,8 @@
 // This release of Ashlar, and which others it works with.
 //
-// Nodes, replicas, clients and guests work with those of the previous release, so that upgrades
-// can be rolling. Of two releases, the newer one decides. Stored data has no such limit.
+// Nodes, replicas and clients work with those of the previous release, so that upgrades can be
+// rolling. Of two releases, the newer one decides. Stored data has no such limit. The processes of
+// a shared folder read each other's memory, and so need one release.
 #pragma once
 
 #include <optional>

@@ -26,4 +26,9 @@ void unmap_pages(char* data, std::size_t bytes) {
   static_cast<void>(madvise(data, bytes, MADV_DONTNEED));
 }
 
+void collapse_pages(const char* data, std::size_t bytes) {
+  constexpr int kCollapse = 25;  // MADV_COLLAPSE, which older headers lack
+  ::madvise(const_cast<char*>(data), bytes, kCollapse);
+}
+
 }  // namespace ashlar

@@ -14,4 +14,8 @@ std::size_t whole_system_pages(std::size_t bytes);
 // munmap(2). `data` must be aligned to a system page; `bytes` is rounded up to whole pages.
 void unmap_pages(char* data, std::size_t bytes);
 
+// Moves the contents into huge pages, at the same addresses, if the kernel can (Linux 6.1). Shared
+// memory gets none otherwise.
+void collapse_pages(const char* data, std::size_t bytes);
+
 }  // namespace ashlar

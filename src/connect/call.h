@@ -10,18 +10,19 @@
 #include <variant>
 #include <vector>
 
+#include "db/lent_view.h"
 #include "remote/endpoint.h"
+#include "txn/transaction_record.h"
 
 namespace ashlar::sharing {
 
 using namespace api;  // NOLINT(google-build-using-namespace): this layer implements that one
 
-// The comments give a method's arguments in Call, and its answer if it has one. A released method
-// keeps its number.
+// The comments give a method's arguments in Call, and its answer if it has one.
 enum class Method : unsigned char {
   // Reads.
-  kGet = 0,        // key -> string
-  kGetMany,        // keys, and 1 in `number` if each may be read at another moment -> Values
+  kGet,            // key -> string
+  kGetMany,        // keys -> Values
   kExists,         // key -> bool
   kGetCollection,  // key -> CollectionValue
   kTtl,            // key -> TimeLeft
@@ -29,14 +30,14 @@ enum class Method : unsigned char {
   kCountRange,     // from `key` to `value` -> uint64_t
   kCountWhere,     // the prefix in `key`, the filter in `value`, query -> uint64_t
   kExplain,        // as kCountWhere -> Explanation
-  // Scans. If `number` is not 0, the first page has at most so many rows.
-  kRange = 9,  // from `key` to `value`, reverse, limit
-  kKeys,       // the prefix in `key`, reverse, limit
-  kFind,       // as kCountWhere
-  kDistinct,   // as kCountWhere, and the field in `operand`
-  kGroup,      // as kCountWhere, and grouping
+  // Scans -> Rows, or nothing if they are many.
+  kRange,     // from `key` to `value`, reverse, limit
+  kKeys,      // the prefix in `key`, reverse, limit
+  kFind,      // as kCountWhere
+  kDistinct,  // as kCountWhere, and the field in `operand`
+  kGroup,     // as kCountWhere, and grouping
   // Writes, which also take `write`.
-  kSet = 14,       // key, value
+  kSet,            // key, value
   kDelete,         // key
   kWrite,          // batch
   kIncrement,      // key, number -> int64_t
@@ -45,37 +46,30 @@ enum class Method : unsigned char {
   kPersist,        // key
   kExpire,         // key, milliseconds since 1970 in `number`
   kUpdateWhere,    // as kCountWhere, and the update in `operand` -> Updated
+  kUpdateOne,      // as kUpdateWhere, with a limit of 1 -> Updated
   kDeleteWhere,    // as kCountWhere -> uint64_t
-  // Only on a transaction.
-  kSavepoint = 24,  // the name in `key`
-  kRollbackTo,      // the name in `key`
-  kCommit,
-  // Only on a database.
-  kCreateIndex = 28,  // the name in `key`, index
-  kDropIndex,         // the name in `key`
-  kRebuildIndex,      // the name in `key`
+  kCommit,         // commit
+  // These three commit too, but have no receipt.
+  kCreateIndex,   // the name in `key`, index
+  kDropIndex,     // the name in `key`
+  kRebuildIndex,  // the name in `key`
   kFlush,
   kSync,
   kCompact,
   kIndexes,  // -> a vector of IndexInfo
   kWaitForBackground,
-  kVerify,          // progress -> VerifyReport
-  kStatistics,      // -> Statistics
-  kFeedToken = 40,  // the prefix in `key` -> the token of the snapshot or of now, as a string
-  kChanges,  // the prefix in `key`, a token in `value`, the wait in ms in `number` -> Commits
-  kFindReceipt = 43,  // receipt -> the answer of that write
-  kPing,              // the guest's release in `key` -> the holder's, as a string; 0.6.0 names none
-  kBegin,  // transaction, Attempt::conflicts in `number`, Attempt::rebases in `reverse` -> Opened
-  kSnapshot,  // -> Opened
-  kNextPage,  // the number of rows in `number` -> Page
-  kRelease,
+  kVerify,           // progress -> VerifyReport
+  kStatistics,       // -> Statistics
   kApproximateSize,  // from `key` to `value` -> uint64_t
-  // A write.
-  kUpdateOne = 50,  // as kUpdateWhere, with a limit of 1 -> Updated
-  // Only on a transaction.
-  kReplace,  // key, value: a write that keeps the expiry time of a key that exists
-  kConfirm,  // it does nothing, so only queued calls can fail
-  kUsed,     // the steps of a scan that were taken in `number`
+  kFeedToken,        // the prefix in `key`, and a snapshot's sequence in `limit` if there is one ->
+                     // string
+  kChanges,      // the prefix in `key`, a token in `value`, the wait in ms in `number` -> Commits
+  kFindReceipt,  // receipt -> the answer of that write
+  kPing,         // the guest's release in `key` -> the holder's, as a string
+  kLease,        // see LeaseTable::grant() -> Grant
+  kNoteExpired,  // [TTL-1] a deadline that the guest has treated as passed in `limit`
+  kTakeTurn,     // for `number` ms; `limit` names the turn, as a WriteTurn::Holder
+  kEndTurn,      // that name in `limit`
 };
 
 constexpr bool is_scan(Method method) {
@@ -83,8 +77,7 @@ constexpr bool is_scan(Method method) {
 }
 // It changes keys, and has a receipt.
 constexpr bool is_write(Method method) {
-  return (method >= Method::kSet && method <= Method::kDeleteWhere) ||
-         method == Method::kUpdateOne || method == Method::kReplace;
+  return method >= Method::kSet && method <= Method::kCommit;
 }
 // It commits, but has no receipt.
 constexpr bool changes_indexes(Method method) {
@@ -100,6 +93,20 @@ inline constexpr std::array kQueryMethods = {
 struct Receipt {
   uint64_t slot = 0;
   uint64_t number = 0;
+};
+
+// A transaction that a guest has run on a lease.
+struct GuestCommit {
+  struct Patch {
+    Update update{};
+    uint64_t expires_at_ms = 0;
+  };
+
+  uint64_t lease = 0;
+  uint64_t turn = 0;  // that of kTakeTurn, or 0
+  TransactionOptions options{};
+  TransactionRecord record{};
+  std::vector<Patch> patches{};  // one for each of the record's changes
 };
 
 // Ownership: refers to the caller's arguments.
@@ -119,7 +126,7 @@ struct Call {
   const Grouping* grouping = nullptr;
   const QueryOptions* query = nullptr;
   const IndexOptions* index = nullptr;
-  const TransactionOptions* transaction = nullptr;
+  const GuestCommit* commit = nullptr;
   const Progress* progress = nullptr;
   WriteOptions write{};
   Receipt receipt{};
@@ -131,16 +138,26 @@ struct Updated {
   std::string upserted_key{};
 };
 
-// A transaction or snapshot in the holder.
-struct Opened {
-  uint64_t object = 0;
-  uint64_t sequence = 0;
+struct Grant {
+  struct Index {
+    uint32_t id = 0;
+    std::string definition{};
+    IndexState state = IndexState::kBuilding;
+    SequenceNumber ready_at = 0;
+
+    bool operator==(const Index&) const = default;
+  };
+
+  uint64_t tenure = 0;  // random, and the same in all grants of a holder
+  uint64_t lease = 0;
+  ViewDescription view{};
+  uint64_t rules = 0;  // of the indexes
+  std::vector<Index> indexes{};
 };
 
-struct Page {
-  uint64_t cursor = 0;  // 0 in the last page
-  std::string rows{};   // key, value and resume token, each after its length
-  Status end{};         // the cursor's status after the last page
+struct Rows {
+  std::string rows{};  // key, value and resume token, each after its length
+  Status end{};        // the cursor's status after them
   std::string end_token{};
 };
 
@@ -148,7 +165,7 @@ struct Page {
 using Answer =
     std::variant<std::monostate, bool, int64_t, uint64_t, Updated, std::string, Values, TimeLeft,
                  Deadline, CollectionValue, Explanation, std::vector<IndexInfo>, VerifyReport,
-                 Statistics, BackupInfo, Commits, Opened, Page>;
+                 Statistics, BackupInfo, Commits, Grant, Rows>;
 
 inline Result<Answer> answer_of(Status status) {
   return status.ok() ? Result<Answer>(Answer()) : std::move(status);

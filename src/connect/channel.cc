@@ -1,10 +1,10 @@
 #include "connect/channel.h"
 
-#include <poll.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <system_error>
@@ -22,6 +22,28 @@ constexpr std::chrono::milliseconds kWaitSlice{100};
 constexpr std::size_t kLengthBytes = sizeof(uint64_t);
 constexpr std::size_t kFirstInputBytes = std::size_t{16} << 10;
 constexpr std::size_t kKeptBufferBytes = std::size_t{1} << 20;
+
+// Room for the descriptors of one message.
+struct alignas(cmsghdr) Control {
+  std::array<char, CMSG_SPACE(2 * sizeof(int))> bytes{};
+};
+
+ssize_t send_some(int socket, std::string_view bytes, std::span<const int> descriptors) {
+  if (descriptors.empty()) return ::send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+  iovec part{const_cast<char*>(bytes.data()), bytes.size()};
+  Control control;
+  msghdr message{};
+  message.msg_iov = &part;
+  message.msg_iovlen = 1;
+  message.msg_control = &control;
+  message.msg_controllen = CMSG_SPACE(descriptors.size_bytes());
+  cmsghdr& header = *CMSG_FIRSTHDR(&message);
+  header.cmsg_level = SOL_SOCKET;
+  header.cmsg_type = SCM_RIGHTS;
+  header.cmsg_len = CMSG_LEN(descriptors.size_bytes());
+  std::memcpy(CMSG_DATA(&header), descriptors.data(), descriptors.size_bytes());
+  return ::sendmsg(socket, &message, MSG_NOSIGNAL);
+}
 
 Status peer_has_closed() {
   return remote::unreachable("the folder's holder has ended");
@@ -61,17 +83,34 @@ std::string* Channel::compose() {
   return &output_.assign(kLengthBytes, '\0');
 }
 
-Status Channel::send() {
+Status Channel::send(std::span<const int> descriptors) {
   store<uint64_t>(output_.data(), output_.size() - kLengthBytes);
   for (std::string_view left = output_; !left.empty();) {
     const auto since = std::chrono::steady_clock::now();
     ssize_t sent = 0;
-    while ((sent = ::send(descriptor(), left.data(), left.size(), MSG_NOSIGNAL)) < 0) {
+    while ((sent = send_some(descriptor(), left, descriptors)) < 0) {
       ASHLAR_TRY(check_failure(since));
     }
+    descriptors = {};
     left.remove_prefix(static_cast<std::size_t>(sent));
   }
   return {};
+}
+
+ssize_t Channel::receive_some() {
+  iovec part{input_.data() + end_, input_.size() - end_};
+  Control control;
+  msghdr message{};
+  message.msg_iov = &part;
+  message.msg_iovlen = 1;
+  message.msg_control = &control;
+  message.msg_controllen = sizeof(control);
+  const ssize_t received = ::recvmsg(descriptor(), &message, MSG_CMSG_CLOEXEC);
+  const cmsghdr* const header = received > 0 ? CMSG_FIRSTHDR(&message) : nullptr;
+  if (header == nullptr || header->cmsg_type != SCM_RIGHTS) return received;
+  for (std::size_t at = CMSG_LEN(0); at < header->cmsg_len; at += sizeof(int))
+    descriptors_.emplace_back([&] { return load<int>(control.bytes.data() + at); });
+  return received;
 }
 
 // The buffer grows with the bytes that arrive, so a wrong length takes no memory.
@@ -82,7 +121,7 @@ Status Channel::fill(std::size_t bytes) {
     if (end_ == input_.size()) input_.resize(std::max(kFirstInputBytes, std::min(bytes, 4 * end_)));
     const auto since = std::chrono::steady_clock::now();
     ssize_t received = 0;
-    while ((received = ::recv(descriptor(), input_.data() + end_, input_.size() - end_, 0)) < 0) {
+    while ((received = receive_some()) < 0) {
       ASHLAR_TRY(check_failure(since));
     }
     if (received == 0) return peer_has_closed();
@@ -98,11 +137,6 @@ Result<std::string_view> Channel::receive() {
   begin_ += kLengthBytes;
   ASHLAR_TRY(fill(bytes));
   return std::string_view(input_).substr(std::exchange(begin_, begin_ + bytes), bytes);
-}
-
-bool Channel::has_peer_closed() const {
-  pollfd socket{descriptor(), 0, 0};  // a hang-up is reported in any case
-  return ::poll(&socket, 1, 0) > 0;
 }
 
 void Channel::trim() {

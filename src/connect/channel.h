@@ -3,9 +3,11 @@
 
 #include <chrono>
 #include <cstddef>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "ashlar/result.h"
 #include "net/private_descriptor.h"
@@ -30,10 +32,11 @@ class Channel {
   // Returns the buffer to which the caller appends a message for send().
   std::string* compose();
   // After a failure, the peer has not received the whole message.
-  Status send();
+  Status send(std::span<const int> descriptors = {});
   // The message is valid until the next receive() or trim().
   Result<std::string_view> receive();
-  bool has_peer_closed() const;
+  // Those that came with the messages since the last call; two at most with each.
+  std::vector<PrivateDescriptor> take_descriptors() { return std::exchange(descriptors_, {}); }
   // Frees the memory of a large message.
   void trim();
 
@@ -44,10 +47,12 @@ class Channel {
 
  private:
   Status fill(std::size_t bytes);
+  ssize_t receive_some();
   Status check_failure(std::chrono::steady_clock::time_point since) const;
 
   const PrivateDescriptor socket_;
   const std::chrono::milliseconds timeout_;
+  std::vector<PrivateDescriptor> descriptors_;
   std::string output_;
   std::string input_;
   std::size_t begin_ = 0;  // of the unread input

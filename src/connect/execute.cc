@@ -5,9 +5,7 @@
 
 #include "api/checked_calls.h"
 #include "base/coding.h"
-#include "base/head_mark.h"
 #include "base/key_prefix.h"
-#include "base/key_space.h"
 #include "base/release.h"
 
 namespace ashlar::sharing {
@@ -18,6 +16,31 @@ QueryCall query_of(const Call& call) {
   const Grouping* const grouping = call.method == Method::kGroup ? call.grouping : nullptr;
   return {
       static_cast<QueryCall::Kind>(kind), call.key, call.value, call.query, call.operand, grouping};
+}
+
+Scan open_cursor(Backend& backend, const Call& call) {
+  if (call.method >= Method::kFind) return backend.query(query_of(call));
+  if (call.method == Method::kRange)
+    return backend.range({call.key, call.value, call.reverse, call.limit});
+  return backend.range({call.key, end_of_prefix(call.key), call.reverse, call.limit, true});
+}
+
+// The guest reads a longer result on a lease.
+Result<Answer> read_few_rows(Backend& from, const Call& call) {
+  constexpr std::size_t kMaximumRows = 2000;
+  constexpr std::size_t kMaximumBytes = std::size_t{256} << 10;
+  ASHLAR_TRY_ASSIGN(const std::unique_ptr<Cursor> cursor, open_cursor(from, call));
+  Rows few;
+  for (std::size_t count = 0; cursor->valid(); cursor->next()) {
+    const Bytes value = call.method != Method::kKeys ? cursor->entry().value : "";
+    if (++count > kMaximumRows || few.rows.size() + value.size() > kMaximumBytes) return Answer();
+    for (const Bytes part : {cursor->entry().key, value}) append_prefixed(&few.rows, part);
+    append_prefixed(&few.rows, cursor->resume_token());
+  }
+  if (few.rows.empty()) ASHLAR_TRY(cursor->status());
+  few.end = cursor->status();
+  few.end_token = cursor->resume_token();
+  return Answer(std::move(few));
 }
 
 Result<Answer> execute_read(Backend& from, const Call& call) {
@@ -47,7 +70,7 @@ Result<Answer> execute_read(Backend& from, const Call& call) {
     case Method::kExplain:
       return answer_of(from.explain(query_of(call)));
     default:
-      return mismatched_call();
+      return is_scan(call.method) ? read_few_rows(from, call) : mismatched_call();
   }
 }
 
@@ -64,11 +87,9 @@ Result<Answer> change_matches(Backend& to, const Call& call) {
   return Answer(std::move(updated));
 }
 
-Status replace_value(TransactionState& state, const Call& call) {
-  const StoredKey key(call.key);
-  uint64_t expiry = 0;
-  ASHLAR_TRY(state.get(key, nullptr, &expiry));
-  return state.set_until(key, call.value, deadline_of(expiry));
+void take_turn(Engine& engine, const Call& call) {
+  engine.go_first(std::min(std::chrono::milliseconds(call.number), WriteTurn::kLongest));
+  engine.write_turn().hand_over(WriteTurn::this_thread(), call.limit);
 }
 
 }  // namespace
@@ -98,7 +119,8 @@ Result<Answer> execute(HolderBackend& database, const Call& call) {
     case Method::kApproximateSize:
       return answer_of(database.approximate_size(call.key, call.value));
     case Method::kFeedToken:
-      return answer_of(database.feed_token(call.key));
+      return answer_of(call.limit == UINT64_MAX ? database.feed_token(call.key)
+                                                : database.feed_token_at(call.limit));
     case Method::kChanges:
       return answer_of(
           database.commits_after(call.key, call.value, std::chrono::milliseconds(call.number)));
@@ -106,6 +128,15 @@ Result<Answer> execute(HolderBackend& database, const Call& call) {
       return database.receipts().find(call.receipt);
     case Method::kPing:
       return Answer(std::string(release_name()));
+    case Method::kNoteExpired:
+      database.engine().clock().note_expired(std::min(call.limit, database.engine().now_ms()));
+      return Answer();
+    case Method::kTakeTurn:
+      take_turn(database.engine(), call);
+      return Answer();
+    case Method::kEndTurn:
+      database.engine().write_turn().end(call.limit);
+      return Answer();
     default:
       return execute_read(database, call);
   }
@@ -135,26 +166,9 @@ Result<Answer> execute(EngineTransaction& transaction, const Call& call) {
     case Method::kUpdateOne:
     case Method::kDeleteWhere:
       return change_matches(transaction, call);
-    case Method::kReplace:
-      return answer_of(replace_value(transaction.state(), call));
-    case Method::kSavepoint:
-      return answer_of(transaction.savepoint(call.key));
-    case Method::kRollbackTo:
-      return answer_of(transaction.rollback_to(call.key));
-    case Method::kConfirm:
-      return Answer();
     default:
-      return execute_read(transaction, call);
+      return mismatched_call();
   }
-}
-
-Scan open_cursor(Backend& backend, const Call& call) {
-  if (call.method == Method::kFind) return backend.query(query_of(call));
-  // A guest of 0.6.0 leaves the window to its holder.
-  if (call.method > Method::kFind) return results_of(backend, query_of(call));
-  if (call.method == Method::kRange)
-    return backend.range({call.key, call.value, call.reverse, call.limit});
-  return backend.range({call.key, end_of_prefix(call.key), call.reverse, call.limit, true});
 }
 
 }  // namespace ashlar::sharing

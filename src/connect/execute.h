@@ -7,9 +7,9 @@
 
 namespace ashlar::sharing {
 
-// Not for writes, which need a receipt.
+// Not for writes, which need a receipt, nor for kLease.
 Result<Answer> execute(HolderBackend& database, const Call& call);
+// For a write other than kCommit.
 Result<Answer> execute(EngineTransaction& transaction, const Call& call);
-Scan open_cursor(Backend& backend, const Call& call);
 
 }  // namespace ashlar::sharing

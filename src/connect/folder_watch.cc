@@ -51,6 +51,8 @@ void FolderWatch::schedule(Next next) {
   constexpr std::chrono::milliseconds kMinimumInterval{50};
   constexpr long kWatchesPerInterval = 20;
   constexpr long kMaximumIntervals = 20;
+  constexpr std::chrono::seconds kRareInterval{5};
+  if (next == Next::kRarely) return timer_.set(Timer::Clock::now() + kRareInterval);
   const long watches = next == Next::kSoon ? 1 : pool_.use_count();
   const auto interval =
       kMinimumInterval * std::clamp(watches / kWatchesPerInterval, 1L, kMaximumIntervals);

@@ -23,6 +23,7 @@ class FolderWatch {
     kNever,
     kSoon,  // within 50 ms, since something is under way
     kUsual,
+    kRarely,  // after five seconds
   };
 
   // Throws what process_threads() throws.

@@ -4,21 +4,26 @@
 #include <memory>
 #include <utility>
 
+#include "connect/current_lease.h"
 #include "connect/guest_calls.h"
 #include "connect/holder_link.h"
 
 namespace ashlar::sharing {
 
-// Calls fail with remote::unreachable() once the holder has ended, unless they have committed.
+// Calls fail with remote::unreachable() once the holder has ended, unless they have committed. Its
+// own reads go to the holder, and a scan with many rows gives a null cursor; lease() is the
+// alternative.
 //
-// Ownership: the slots must outlive it and its transactions.
+// Ownership: the options, the slots and `current` must outlive it, and the slots its transactions.
 // Threads:   any.
-class Guest final : public GuestCalls<DatabaseBackend> {
+class Guest final : public GuestCalls {
  public:
-  // `durability` is for writes that name none.
-  Guest(std::shared_ptr<HolderLink> link, ReceiptSlots& slots, Durability durability)
-      : link_(std::move(link)), slots_(slots), durability_(durability) {}
+  Guest(std::shared_ptr<HolderLink> link, const Options& options, ReceiptSlots& slots,
+        CurrentLease& current)
+      : link_(std::move(link)), options_(options), slots_(slots), current_(current) {}
 
+  // Enters the current lease, or takes a new one.
+  Result<Lease::Use> lease();
   Status reach() override { return perform(greeting()); }
   Result<Answer> run(const Call& call) override;
   Result<std::shared_ptr<TransactionBackend>> begin(const TransactionOptions& options,
@@ -56,8 +61,11 @@ class Guest final : public GuestCalls<DatabaseBackend> {
   Scan scan(const Call& call) override;
 
   const std::shared_ptr<HolderLink> link_;
+  const Options& options_;
   ReceiptSlots& slots_;
-  const Durability durability_;
+  CurrentLease& current_;
+  Mutex mutex_;
+  std::weak_ptr<Borrowings> borrowings_ ASHLAR_GUARDED_BY(mutex_);
 };
 
 }  // namespace ashlar::sharing

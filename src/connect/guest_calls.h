@@ -8,8 +8,7 @@
 
 namespace ashlar::sharing {
 
-template <typename Interface>
-class GuestCalls : public Interface {
+class GuestCalls : public DatabaseBackend {
   using enum Method;
 
  public:
@@ -17,9 +16,8 @@ class GuestCalls : public Interface {
     ASHLAR_TRY_ASSIGN(*value, ask<std::string>({kGet, key}));
     return {};
   }
-  Status get_many(const std::vector<Bytes>& keys, bool is_loose, Values* values) final {
-    ASHLAR_TRY_ASSIGN(*values,
-                      ask<Values>({.method = kGetMany, .number = is_loose, .keys = &keys}));
+  Status get_many(const std::vector<Bytes>& keys, bool /*is_loose*/, Values* values) final {
+    ASHLAR_TRY_ASSIGN(*values, ask<Values>({.method = kGetMany, .keys = &keys}));
     return {};
   }
   Result<bool> exists(Bytes key) final { return ask<bool>({kExists, key}); }
@@ -32,7 +30,6 @@ class GuestCalls : public Interface {
     return scan({.method = call.keys_only ? kKeys : kRange,
                  .key = call.from,
                  .value = call.to,
-                 .number = static_cast<int64_t>(call.first_rows),
                  .reverse = call.reverse,
                  .limit = call.limit});
   }
@@ -110,7 +107,6 @@ class GuestCalls : public Interface {
                          .key = call.prefix,
                          .value = call.filter,
                          .operand = call.operand,
-                         .number = static_cast<int64_t>(call.first_rows),
                          .grouping = call.grouping,
                          .query = &options});
   }

@@ -5,11 +5,13 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <map>
 #include <utility>
 
 #include "base/best_effort.h"
 #include "base/release.h"
-#include "connect/saved_rows.h"
+#include "connect/execute.h"
+#include "connect/guest_transaction.h"
 #include "env/posix/posix_env.h"
 #include "env/posix/posix_lock.h"
 #include "version/file_names.h"
@@ -21,9 +23,7 @@ constexpr std::chrono::milliseconds kHeartbeatInterval{50};
 // A guest is asked at a call's first progress report, and then at most this often.
 constexpr std::chrono::milliseconds kProgressInterval{5};
 constexpr std::chrono::milliseconds kDrainTime{400};
-// For saving cursors while all guests are served, and for those that were opened meanwhile.
-constexpr std::chrono::seconds kFirstSavingTime{30};
-constexpr std::chrono::seconds kLastSavingTime{3};
+constexpr std::chrono::milliseconds kDrainPause{2};
 constexpr std::chrono::milliseconds kIdleTime{2000};
 // A file must be missing for so long, or its replacement would get in the way of `rm -r`.
 constexpr std::chrono::milliseconds kMendingDelay{100};
@@ -35,8 +35,9 @@ rlim_t connection_limit() {
   return std::min<rlim_t>(descriptors.rlim_cur / 8, 128);
 }
 
-bool continues_cursor(const Call& call) {
-  return call.method == Method::kNextPage || call.method == Method::kRelease;
+bool continues_transaction(const Call& call) {
+  return call.method == Method::kCommit || call.method == Method::kNoteExpired ||
+         call.method == Method::kEndTurn;
 }
 
 }  // namespace
@@ -59,7 +60,10 @@ class GuestService::Connection {
   Status send(const Reply& reply) {
     encode(reply, channel.compose());
     set_working(false);
-    return channel.send();
+    std::vector<int> descriptors;
+    descriptors.reserve(reply.descriptors.size());
+    for (const PrivateDescriptor& each : reply.descriptors) descriptors.push_back(each.get());
+    return channel.send(descriptors);
   }
   // Returns whether the guest lets the call go on.
   bool report_progress(uint64_t done, uint64_t total) {
@@ -75,7 +79,6 @@ class GuestService::Connection {
   }
 
   Channel channel;
-  std::shared_ptr<Session> session;
   // The service's mutex guards these three.
   uint64_t session_id = 0;
   std::chrono::steady_clock::time_point idle_since = std::chrono::steady_clock::time_point::max();
@@ -94,12 +97,11 @@ class GuestService::Connection {
 
 GuestService::GuestService(Database& database, ReceiptStore& receipts,
                            std::shared_ptr<Rendezvous> place)
-    : database_(database), receipts_(receipts), place_(std::move(place)) {}
+    : database_(database, receipts), place_(std::move(place)) {}
 
 Result<std::unique_ptr<GuestService>> GuestService::start(Database& database,
                                                           ReceiptStore& receipts,
                                                           std::shared_ptr<Rendezvous> place) {
-  SavedRows::remove_orphans(*place);
   std::unique_ptr<GuestService> service(new GuestService(database, receipts, std::move(place)));
   ASHLAR_TRY(service->listen());
   service->release_acceptor();
@@ -128,7 +130,6 @@ Status GuestService::listen() {
   return {};
 }
 
-// NOLINTNEXTLINE(bugprone-exception-escape): the variant of a saved page always has a value
 GuestService::~GuestService() {
   end_connections();
   files_watch_.reset();
@@ -145,53 +146,17 @@ GuestService::~GuestService() {
   });
 }
 
-// The cursors take turns, so that a huge one costs the others nothing.
-void GuestService::save_cursors(std::chrono::seconds time) {
-  const Progress goes_on = [end = std::chrono::steady_clock::now() + time](uint64_t, uint64_t) {
-    return std::chrono::steady_clock::now() < end;
-  };
-  UniqueLock lock(mutex_);
-  const auto sessions = sessions_;
-  lock.unlock();
-  if (sessions.empty()) return;
-  // Guests keep opening cursors, and those are left to the next call.
-  std::map<uint64_t, uint64_t> known;
-  for (const auto& [id, weak] : sessions) {
-    if (const std::shared_ptr<Session> session = weak.lock()) known[id] = session->last_object();
-  }
-  const uint64_t room = real_env()->free_bytes(place_->folder()) / 4;
-  for (uint64_t bytes = 0, before = 1; bytes != before && bytes < room && goes_on(0, 0);) {
-    before = bytes;
-    for (const auto& [id, weak] : sessions) {
-      const std::shared_ptr<Session> session = weak.lock();
-      if (session != nullptr && place_->is_set_by_another(Rendezvous::guest_mark(id)))
-        bytes += session->save_pages(*place_, id, goes_on, known[id]);
-    }
-  }
-}
-
-bool GuestService::is_drained() const {
-  return running_calls_ == 0 && std::ranges::none_of(sessions_, [](const auto& entry) {
-           const std::shared_ptr<Session> session = entry.second.lock();
-           return session != nullptr && session->has_objects();
-         });
-}
-
 void GuestService::end_connections() {
-  is_ending_ = true;
-  best_effort([this] { save_cursors(kFirstSavingTime); });
   UniqueLock lock(mutex_);
   const auto have_ended = [this]() ASHLAR_REQUIRES(mutex_) { return running_threads_ == 0; };
   phase_ = Phase::kDraining;
-  changed_.wait_for(lock.native(), kDrainTime,
-                    [this]() ASHLAR_REQUIRES(mutex_) { return is_drained(); });
-  phase_ = Phase::kSaving;  // [SHARE-3]
-  changed_.wait(lock.native(),
-                [this]() ASHLAR_REQUIRES(mutex_) { return running_calls_ == running_page_calls_; });
   lock.unlock();
-  best_effort([this] { save_cursors(kLastSavingTime); });
+  leases_.end_tenure();
   lock.lock();
-  phase_ = Phase::kStopping;
+  for (const auto end = std::chrono::steady_clock::now() + kDrainTime;
+       (running_calls_ > 0 || leases_.has_readers()) && std::chrono::steady_clock::now() < end;)
+    changed_.wait_for(lock.native(), kDrainPause);
+  phase_ = Phase::kStopping;  // [SHARE-3]
   for (const Connection& connection : connections_) connection.channel.stop_receiving();
   changed_.wait(lock.native(), [this]() ASHLAR_REQUIRES(mutex_) { return running_calls_ == 0; });
   // A guest that does not read its reply must not keep the folder locked.
@@ -219,7 +184,8 @@ void GuestService::accept_until_idle() {
     bool is_idle = false;
     best_effort([&] {
       const bool has_accepted = accept_all();
-      is_idle = mend_files() && has_accepted;
+      const bool has_leases = leases_.tend();
+      is_idle = mend_files() && has_accepted && !has_leases;
     });
     is_idle = !tend_connections() && is_idle;
     lock.lock();
@@ -270,18 +236,18 @@ bool GuestService::accept_all() {
 bool GuestService::tend_connections() {
   const Locked lock(mutex_);
   connections_.remove_if([](const Connection& connection) { return connection.has_ended.load(); });
-  std::erase_if(sessions_, [](const auto& entry) { return entry.second.expired(); });
   const auto overdue = std::chrono::steady_clock::now() - kIdleTime;
   for (Connection& connection : connections_) {
     connection.send_heartbeat();
     // A guest that is stopped in a query must not keep the folder locked.
-    if (is_ending_ && connection.asked_at.load() < overdue) connection.channel.shut_down();
+    if (phase_ != Phase::kServing && connection.asked_at.load() < overdue)
+      connection.channel.shut_down();
   }
   best_effort([this]() ASHLAR_UNCHECKED_LOCKING { close_idle_connections(); });
   return !connections_.empty();
 }
 
-// A guest keeps one connection, and with it its session.
+// A guest keeps one connection.
 void GuestService::close_idle_connections() {
   const auto is_idle = [limit = std::chrono::steady_clock::now() - kIdleTime](
                            const Connection* each) { return each->idle_since < limit; };
@@ -298,15 +264,6 @@ void GuestService::close_idle_connections() {
       each->channel.stop_receiving();
     }
   }
-}
-
-// Guests of 0.4.0 to 0.6.0 name no release, and greet alike. Earlier ones set no mark.
-Status GuestService::check_release(const Request& request) const {
-  const Call& call = request.call;
-  const bool is_checked =
-      call.method == Method::kPing &&
-      (!call.key.empty() || place_->is_unset(Rendezvous::guest_mark(request.session)));
-  return is_checked ? check_peer_release("this guest of " + place_->folder(), call.key) : Status();
 }
 
 bool GuestService::has_room(const Call& call) {
@@ -328,7 +285,6 @@ void GuestService::serve(Connection& connection) {
     const Locked lock(mutex_);
     connection.is_closing = true;
   }
-  connection.session.reset();
   connection.channel.shut_down();
   const Locked lock(mutex_);
   --running_threads_;
@@ -338,69 +294,77 @@ void GuestService::serve(Connection& connection) {
 
 Status GuestService::serve_request(Connection& connection, std::string_view message) {
   Request request;
-  if (Status decoded = decode(message, &request); !decoded.ok()) {
-    return connection.send({.status = std::move(decoded)});
-  }
-  if (Status accepted = check_release(request); !accepted.ok())
+  const std::vector<PrivateDescriptor> descriptors = connection.channel.take_descriptors();
+  Status accepted = decode(message, &request);
+  if (accepted.ok() && request.call.method == Method::kPing)
+    accepted = check_same_release("this guest", request.call.key);
+  if (!accepted.ok())
     return connection.send({.status = std::move(accepted), .answer = std::string(release_name())});
+  if (!descriptors.empty()) request.descriptor = descriptors.front().get();
   if (!has_room(request.call))
     return connection.send({.status = Status::busy("too many connections")});
   // The guest's answers to progress reports will overwrite the channel's buffer.
   const std::string copy(request.wants_progress ? message : std::string_view());
   if (request.wants_progress) ASHLAR_TRY(decode(copy, &request));
-  const bool has_reply = request.call.method != Method::kRelease;
-  connection.set_working(has_reply);
+  connection.set_working(request.wants_reply);
   Reply reply{.kind = Reply::Kind::kRefusal};
   if (admit(connection, request)) {
     const bool had_memory = best_effort([&] { reply = run(connection, request); });
     {
       const Locked lock(mutex_);
       --running_calls_;
-      if (continues_cursor(request.call)) --running_page_calls_;
       connection.idle_since = std::chrono::steady_clock::now();
       changed_.notify_all();
     }
     if (!had_memory)
       reply = {.status = Status::out_of_memory("the folder's holder has no memory left")};
   }
-  return has_reply ? connection.send(reply) : Status();
+  return request.wants_reply ? connection.send(reply) : Status();
 }
 
 bool GuestService::admit(Connection& connection, const Request& request) {
-  const uint64_t session = request.session;
   const Locked lock(mutex_);
-  if (connection.session == nullptr) connection.session = sessions_[session].lock();
-  if (connection.session == nullptr) {
-    sessions_[session] = connection.session = std::make_shared<Session>(database_, receipts_);
-  }
-  connection.session_id = session;
-  const bool is_admitted = phase_ == Phase::kServing ||
-                           (phase_ == Phase::kDraining && connection.session->has_objects()) ||
-                           (phase_ != Phase::kStopping && continues_cursor(request.call));
-  if (!is_admitted) return false;
+  connection.session_id = request.session;
+  if (phase_ > (continues_transaction(request.call) ? Phase::kDraining : Phase::kServing))
+    return false;
   ++running_calls_;
-  if (continues_cursor(request.call)) ++running_page_calls_;
   connection.idle_since = std::chrono::steady_clock::time_point::max();
   return true;
 }
 
+Result<Answer> GuestService::answer(Call call, const Progress& progress) {
+  call.progress = &progress;
+  QueryOptions query;
+  if (call.query != nullptr) {
+    query = *std::exchange(call.query, &query);
+    query.progress = [&](uint64_t rows) { return progress(rows, 0); };
+  }
+  if (call.method == Method::kCommit) {
+    const std::shared_ptr<const LentView> lent = leases_.find(call.commit->lease);
+    return answer_of(commit_for_guest(database_, *call.commit, lent.get(), call.receipt));
+  }
+  return is_write(call.method) ? database_.receipts().write(call) : execute(database_, call);
+}
+
 Reply GuestService::run(Connection& connection, const Request& request) {
-  if (request.call.method == Method::kRelease) {
-    connection.session->release(request.object);
-    return {};
+  if (request.call.method == Method::kLease) {
+    Result<Reply> granted = leases_.grant(request.session, request.descriptor);
+    if (remote::is_unreachable(granted.status())) return {.kind = Reply::Kind::kRefusal};
+    return granted.ok() ? *std::move(granted) : Reply{.status = granted.status()};
   }
   connection.next_report = {};
   bool was_stopped = false;
   const auto progress = [&](uint64_t done, uint64_t total) {
     const bool goes_on = !request.wants_progress || connection.report_progress(done, total);
-    was_stopped = phase_ >= (continues_cursor(request.call) ? Phase::kStopping : Phase::kSaving);
+    was_stopped = phase_ == Phase::kStopping;
     return goes_on && !was_stopped;
   };
-  Reply reply = connection.session->serve(request, std::cref(progress));
+  Result<Answer> done = answer(request.call, std::cref(progress));
   // The next holder can run a query that was stopped here.
-  const bool has_written = is_write(request.call.method) && reply.status.ok();
-  if (was_stopped && !has_written) return {.kind = Reply::Kind::kRefusal};
-  return reply;
+  if (was_stopped && !(is_write(request.call.method) && done.ok()))
+    return {.kind = Reply::Kind::kRefusal};
+  if (done.ok()) return {.answer = *std::move(done)};
+  return {.status = done.status(), .answer = std::string(done.status().subject())};
 }
 
 }  // namespace ashlar::sharing

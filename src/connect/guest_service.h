@@ -4,15 +4,14 @@
 #include <atomic>
 #include <condition_variable>
 #include <list>
-#include <map>
 #include <memory>
 #include <optional>
 #include <thread>
 
 #include "connect/folder_watch.h"
+#include "connect/lease_table.h"
 #include "connect/listener_watch.h"
 #include "connect/rendezvous.h"
-#include "connect/session.h"
 
 namespace ashlar::sharing {
 
@@ -20,8 +19,8 @@ namespace ashlar::sharing {
 // call from a stopped process. Each connection has a thread of its own. None of them runs the
 // application's code, except for its logger and listener.
 //
-// The first thread also closes idle connections, and replaces a removed socket or lock file. It
-// exists only while it has such work, and the process's watches start it.
+// The first thread also closes idle connections, tends the leases, and replaces a removed socket or
+// lock file. It exists only while it has such work, and the process's watches start it.
 //
 // Ownership: the database and the receipts must outlive it.
 // Threads:   one constructs and destroys it.
@@ -29,15 +28,13 @@ class GuestService {
  public:
   static Result<std::unique_ptr<GuestService>> start(Database& database, ReceiptStore& receipts,
                                                      std::shared_ptr<Rendezvous> place);
-  // Saves the rest of guests' ranges, and waits briefly for open transactions, and then for the
-  // running calls.
+  // Waits briefly for guests' open transactions, and then for the running calls.
   ~GuestService();
 
  private:
   enum class Phase : unsigned char {
     kServing,
-    kDraining,  // only guests that have open objects are served
-    kSaving,    // only open cursors are served
+    kDraining,  // only open transactions are served
     kStopping,
   };
   class Connection;
@@ -53,33 +50,28 @@ class GuestService {
   bool tend_connections();
   void close_idle_connections() ASHLAR_REQUIRES(mutex_);
   bool mend_files();
-  Status check_release(const Request& request) const;
   bool has_room(const Call& call);
-  void save_cursors(std::chrono::seconds time);
   void serve(Connection& connection);
   Status serve_request(Connection& connection, std::string_view message);
   Reply run(Connection& connection, const Request& request);
+  Result<Answer> answer(Call call, const Progress& progress);
   bool admit(Connection& connection, const Request& request);
-  bool is_drained() const ASHLAR_REQUIRES(mutex_);
   void end_connections();
 
-  Database& database_;
-  ReceiptStore& receipts_;
+  HolderBackend database_;
   const std::shared_ptr<Rendezvous> place_;
+  LeaseTable leases_{database_, place_};
   // These three belong to the accepting thread.
   std::unique_ptr<PrivateDescriptor> listener_;
   std::unique_ptr<ListenerWatch> listener_watch_;
   std::chrono::steady_clock::time_point missing_since_ =
       std::chrono::steady_clock::time_point::max();
-  std::atomic<bool> is_ending_{false};
   std::atomic<Phase> phase_{Phase::kServing};  // changed under the mutex
 
   Mutex mutex_;
   std::condition_variable changed_;
   std::list<Connection> connections_ ASHLAR_GUARDED_BY(mutex_);
-  std::map<uint64_t, std::weak_ptr<Session>> sessions_ ASHLAR_GUARDED_BY(mutex_);
   int running_calls_ ASHLAR_GUARDED_BY(mutex_) = 0;
-  int running_page_calls_ ASHLAR_GUARDED_BY(mutex_) = 0;  // a part of those
   int running_threads_ ASHLAR_GUARDED_BY(mutex_) = 0;
 
   // Never held during a call or a file operation, since the process's watches wait for it.

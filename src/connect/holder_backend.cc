@@ -15,14 +15,21 @@ constexpr std::chrono::milliseconds kLongestFeedWait{1000};
 
 }  // namespace
 
-Result<ChangeFeed> HolderBackend::open_feed(const ChangeOptions& options) {
+Result<ChangeFeed> HolderBackend::open_feed(const ChangeOptions& options,
+                                            std::optional<uint64_t> sequence) {
   // The raise is a commit, which would otherwise take a sequence number among those of the feed.
   ASHLAR_TRY(receipts_.enable());
-  return open_engine_feed(engine(), options);
+  return open_engine_feed(engine(), options, sequence);
 }
 
 Result<std::string> HolderBackend::feed_token(Bytes /*prefix*/) {
   ASHLAR_TRY_ASSIGN(const ChangeFeed feed, open_feed({.snapshot = read_snapshot()}));
+  return feed.token();
+}
+
+Result<std::string> HolderBackend::feed_token_at(SequenceNumber sequence) {
+  if (sequence > engine().last_visible()) return mismatched_call();
+  ASHLAR_TRY_ASSIGN(const ChangeFeed feed, open_feed({}, sequence));
   return feed.token();
 }
 

@@ -21,10 +21,12 @@ class HolderBackend final : public EngineBackend {
   HolderBackend at(const Snapshot* snapshot) const { return {database_, receipts_, snapshot}; }
   ReceiptStore& receipts() const { return receipts_; }
   Result<std::string> feed_token(Bytes prefix) override;
+  // That of a guest's snapshot.
+  Result<std::string> feed_token_at(SequenceNumber sequence);
   Result<Commits> commits_after(Bytes prefix, Bytes token, std::chrono::milliseconds wait) override;
 
  private:
-  Result<ChangeFeed> open_feed(const ChangeOptions& options);
+  Result<ChangeFeed> open_feed(const ChangeOptions& options, std::optional<uint64_t> sequence = {});
 
   const Database& database_;
   ReceiptStore& receipts_;

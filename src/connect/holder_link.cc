@@ -6,8 +6,6 @@
 #include "base/best_effort.h"
 #include "base/release.h"
 #include "base/wait_limit.h"
-#include "connect/saved_rows.h"
-#include "resp/error.h"
 
 namespace ashlar::sharing {
 namespace {
@@ -23,6 +21,7 @@ Result<Reply> await_reply(Channel& channel, const Progress& progress) {
     if (message.empty()) continue;  // a heartbeat
     Reply reply;
     ASHLAR_TRY(decode(message, &reply));
+    reply.descriptors = channel.take_descriptors();
     if (reply.kind != Reply::Kind::kProgress) return reply;
     const bool goes_on = !progress || progress(reply.done, reply.total);
     channel.compose()->append(goes_on ? "y" : "");
@@ -30,9 +29,12 @@ Result<Reply> await_reply(Channel& channel, const Progress& progress) {
   }
 }
 
-bool may_commit(uint64_t object, const Call& call) {
-  if (call.method == Method::kCommit) return true;
-  return object == 0 && (is_write(call.method) || changes_indexes(call.method));
+// The call's callback in one form; empty if it has none.
+Progress progress_of(const Call& call) {
+  if (call.progress != nullptr) return *call.progress;
+  if (call.query == nullptr || !call.query->progress) return {};
+  return
+      [report = call.query->progress](uint64_t rows, uint64_t /*total*/) { return report(rows); };
 }
 
 }  // namespace
@@ -48,10 +50,8 @@ Status HolderLink::naming_holder(const Status& failure) const {
 
 Status HolderLink::check_release(const Reply& welcome) const {
   const auto* const release = std::get_if<std::string>(&welcome.answer);
-  // A holder that refuses this guest names itself too, unless it is older than 0.6.0.
   if (release == nullptr && !welcome.status.is(StatusCode::kUnsupported)) return {};
-  ASHLAR_TRY(check_peer_release(holder_name() + ",", release != nullptr ? *release : ""));
-  return welcome.status.is(StatusCode::kUnsupported) ? naming_holder(welcome.status) : Status();
+  return check_same_release(holder_name() + ",", release != nullptr ? *release : "");
 }
 
 HolderLink::HolderLink(std::shared_ptr<Rendezvous> place, std::chrono::milliseconds timeout)
@@ -64,10 +64,6 @@ HolderLink::~HolderLink() {
   place_->set(Rendezvous::guest_mark(session_), false);
 }
 
-std::string HolderLink::path_of_saved_rows(uint64_t cursor) const {
-  return SavedRows::path_of(*place_, session_, cursor);
-}
-
 void HolderLink::EndUse::operator()(Channel* channel) const {
   const std::unique_ptr<Channel> closed(channel);
   const Locked lock(link->mutex_);
@@ -75,22 +71,17 @@ void HolderLink::EndUse::operator()(Channel* channel) const {
   link->changed_.notify_one();
 }
 
-bool HolderLink::has_idle_channel() {
-  const Locked lock(mutex_);
-  return !idle_.empty() && !idle_.back()->has_peer_closed();
-}
-
-HolderLink::Lease HolderLink::take_idle() {
+HolderLink::InUse HolderLink::take_idle() {
   const Locked lock(mutex_);
   if (idle_.empty()) return {nullptr, {this}};
   ++in_use_;
-  Lease channel(idle_.back().release(), {this});
+  InUse channel(idle_.back().release(), {this});
   idle_.pop_back();
   return channel;
 }
 
 // Null if the call must wait for one of the others. The caller has set is_dialing_.
-Result<HolderLink::Lease> HolderLink::add_channel(int64_t urgency) {
+Result<HolderLink::InUse> HolderLink::add_channel(int64_t urgency) {
   const auto end = [](HolderLink* link) {
     const Locked lock(link->mutex_);
     link->is_dialing_ = false;
@@ -101,9 +92,7 @@ Result<HolderLink::Lease> HolderLink::add_channel(int64_t urgency) {
   // A holder that closes drops the connections that it has not accepted, without an answer.
   const auto greet = [&]() -> Result<Reply> {
     ASHLAR_TRY(channel.status());
-    // 0.6.0 names no release, but is the first to decode `scan`, which a kPing ignores.
-    encode(Request{.session = session_, .call = greeting(urgency), .scan = 1},
-           (*channel)->compose());
+    encode(Request{.session = session_, .call = greeting(urgency)}, (*channel)->compose());
     ASHLAR_TRY((*channel)->send());
     return await_reply(**channel, {});
   };
@@ -114,16 +103,16 @@ Result<HolderLink::Lease> HolderLink::add_channel(int64_t urgency) {
   if (reply.ok() && !reply->status.is(StatusCode::kBusy)) {
     ++in_use_;
     has_connected_ = true;
-    return Lease(channel->release(), {this});
+    return InUse(channel->release(), {this});
   }
   // The socket's file may be missing, or this process may have no descriptor left.
   if (in_use_ == 0 && idle_.empty()) ASHLAR_TRY(channel.status());
   refused_at_ = std::chrono::steady_clock::now();
-  return Lease(nullptr, {this});
+  return InUse(nullptr, {this});
 }
 
-Result<HolderLink::Lease> HolderLink::take() {
-  if (Lease channel = take_idle()) return channel;
+Result<HolderLink::InUse> HolderLink::take() {
+  if (InUse channel = take_idle()) return channel;
   for (auto since = std::chrono::steady_clock::now();;) {
     UniqueLock lock(mutex_);
     const auto now = std::chrono::steady_clock::now();
@@ -144,7 +133,7 @@ Result<HolderLink::Lease> HolderLink::take() {
     }
     lock.unlock();
     const int64_t urgency = now - since >= kRedialPause ? kNeedsChannel : kWantsChannel;
-    Result<Lease> channel = dials ? add_channel(is_first ? 0 : urgency) : take_idle();
+    Result<InUse> channel = dials ? add_channel(is_first ? 0 : urgency) : take_idle();
     if (!channel.ok() || *channel != nullptr) return channel;
     if (CallScope::is_interrupted()) return Status::aborted("the wait was interrupted");
     const bool is_late =
@@ -157,17 +146,17 @@ Result<HolderLink::Lease> HolderLink::take() {
 }
 
 // The holder closes idle channels, so a failure to send does not mean that it has ended.
-Result<HolderLink::Lease> HolderLink::send(const Request& request) {
+Result<HolderLink::InUse> HolderLink::send(const Request& request) {
   for (std::size_t tried = 0;; ++tried) {
-    ASHLAR_TRY_ASSIGN(Lease channel, take());
+    ASHLAR_TRY_ASSIGN(InUse channel, take());
     encode(request, channel->compose());
-    const Status sent = channel->send();
+    const Status sent = channel->send({&request.descriptor, request.descriptor >= 0 ? 1U : 0U});
     if (sent.ok()) return channel;
     if (!remote::is_unreachable(sent) || tried > kMaximumIdleChannels) return naming_holder(sent);
   }
 }
 
-void HolderLink::give_back(Lease channel) {
+void HolderLink::give_back(InUse channel) {
   channel->trim();
   const Locked lock(mutex_);
   if (idle_.size() == kMaximumIdleChannels) idle_.erase(idle_.begin());
@@ -177,11 +166,8 @@ void HolderLink::give_back(Lease channel) {
   changed_.notify_one();
 }
 
-Result<Reply> HolderLink::exchange(uint64_t object, const Call& call, const Progress& progress) {
-  return exchange({.object = object, .call = call}, progress);
-}
-
-Result<Reply> HolderLink::exchange(Request request, const Progress& progress) {
+Result<Reply> HolderLink::exchange(Request request) {
+  const Progress progress = progress_of(request.call);
   request.session = session_;
   request.wants_progress = progress != nullptr;
   ASHLAR_TRY_ASSIGN(auto channel, send(request));
@@ -192,52 +178,34 @@ Result<Reply> HolderLink::exchange(Request request, const Progress& progress) {
     return remote::unreachable("the connection to the folder's holder has ended");
   }
   Status failure = naming_holder(reply.status());
-  if (!may_commit(request.object, request.call)) return failure;
+  if (!is_write(request.call.method) && !changes_indexes(request.call.method)) return failure;
   return Status(StatusCode::kUncertain,
                 remote::is_unreachable(failure) ? StatusSubcode::kReplyLost : StatusSubcode::kNone,
                 std::string(remote::uncertain(failure.message()).message()));
 }
 
-Result<Answer> HolderLink::run(uint64_t object, const Call& call) {
-  return answer_in(exchange(object, call, progress_of(call)));
-}
-
-void HolderLink::release(uint64_t object) noexcept {
-  if (object == 0) return;
+bool HolderLink::post(const Call& call) noexcept {
+  bool is_sent = false;
   best_effort([&] {
-    const auto send_on = [&](Channel& channel) {
-      encode(Request{session_, object, false, {.method = Method::kRelease}}, channel.compose());
-      return channel.send().ok();
-    };
-    while (Lease channel = take_idle()) {
-      if (!send_on(*channel)) continue;
-      give_back(std::move(channel));
-      return;
+    while (InUse channel = take_idle()) {
+      encode(Request{.session = session_, .wants_reply = false, .call = call}, channel->compose());
+      is_sent = channel->send().ok();
+      if (is_sent) return give_back(std::move(channel));
     }
-    if (const auto own = place_->dial(timeout_); own.ok()) send_on(**own);
   });
+  return is_sent;
 }
 
 Call greeting(int64_t urgency) {
   return {.method = Method::kPing, .key = release_name(), .number = urgency};
 }
 
-Progress progress_of(const Call& call) {
-  if (call.progress != nullptr) return *call.progress;
-  if (call.query == nullptr || !call.query->progress) return {};
-  return
-      [report = call.query->progress](uint64_t rows, uint64_t /*total*/) { return report(rows); };
-}
-
 Result<Answer> answer_in(Result<Reply> reply) {
   if (!reply.ok()) return std::move(reply).status();
   if (reply->status.ok()) return std::move(reply->answer);
-  std::string message(reply->status.message());
-  // A holder of 0.6.0 names an index as a server does.
-  const auto* const subject = std::get_if<std::string>(&reply->answer);
-  const redis::Error error = redis::error_of(reply->status);
-  return Status(reply->status.code(), {}, std::move(message),
-                subject != nullptr ? *subject : std::string(redis::index_of(error)));
+  auto* const subject = std::get_if<std::string>(&reply->answer);
+  return Status(reply->status.code(), {}, std::string(reply->status.message()),
+                subject != nullptr ? std::move(*subject) : std::string());
 }
 
 }  // namespace ashlar::sharing

@@ -3,8 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "api/database_internals.h"
-#include "base/coding.h"
-#include "connect/session.h"
 #include "db/engine.h"
 #include "env/sim/sim_env.h"
 
@@ -132,33 +130,6 @@ TEST_F(Receipts, HoldTheAnswerOfAWriteThatItsCommitHasMadeAgain) {
     EXPECT_EQ(found.value_or(0), sum == "11" ? 11 : 0);
     EXPECT_TRUE(sum == "11" || (at < crash.operation_count() && (sum == "0" || sum == "10")));
   }
-}
-
-// [QUEUE-1]
-TEST_F(Receipts, AreNotWrittenForACommitBehindAQueuedCallThatFails) {
-  const TransactionOptions options;
-  const auto commit_after = [&](const Call& last, std::size_t cut_bytes) {
-    std::string queued;
-    for (const Call& call : {Call{.method = Method::kBegin, .transaction = &options},
-                             Call{.method = Method::kSet, .key = "a", .value = "1"}, last}) {
-      std::string request;
-      encode(Request{.object = 7, .call = call}, &request);
-      append_prefixed(&queued, request);
-    }
-    queued.resize(queued.size() - cut_bytes);
-    Session session(*db_, store_);
-    const Reply reply = session.serve(
-        {.object = 7, .call = {.method = Method::kCommit, .receipt = {1, 1}}, .queued = queued},
-        {});
-    EXPECT_FALSE(session.has_objects());
-    EXPECT_EQ(store_.find({1, 1}).ok(), reply.kind == Reply::Kind::kAnswer);
-    return *db_->count();
-  };
-  const Call sound{.method = Method::kReplace, .key = "a", .value = "2"};
-  EXPECT_EQ(commit_after({.method = Method::kReplace, .key = "none"}, 0), 0U);
-  EXPECT_EQ(commit_after({.method = Method::kRollbackTo, .key = "none"}, 0), 0U);
-  EXPECT_EQ(commit_after(sound, 1), 0U);
-  EXPECT_EQ(commit_after(sound, 0), 1U);
 }
 
 }  // namespace

@@ -106,6 +106,25 @@ bool Rendezvous::has(std::string_view name) const {
   return ::fstatat(descriptor_.get(), std::string(name).c_str(), &file, 0) == 0;
 }
 
+Result<PrivateDescriptor> Rendezvous::open_to_read(std::string_view name) const {
+  const std::string own(name);
+  PrivateDescriptor file(
+      [&] { return ::openat(descriptor_.get(), own.c_str(), O_RDONLY | O_CLOEXEC); });
+  if (file.is_open()) return file;
+  const int error = errno;
+  return Status(
+      error == EMFILE || error == ENFILE ? StatusCode::kBusy : StatusCode::kIoError,
+      "cannot read " + join_path(folder_, name) + ": " + std::generic_category().message(error));
+}
+
+bool Rendezvous::is_read_through(int descriptor, std::string_view name) const {
+  struct stat named{};
+  struct stat open{};
+  return ::fstatat(descriptor_.get(), std::string(name).c_str(), &named, 0) == 0 &&
+         ::fstat(descriptor, &open) == 0 && open.st_dev == named.st_dev &&
+         open.st_ino == named.st_ino && ::pread(descriptor, &open, 0, 0) == 0;
+}
+
 void Rendezvous::set(Mark mark, bool is_set) const {
   const Locked guard(open_->mutex);
   std::erase(open_->marks, std::pair(this, mark));

@@ -56,6 +56,9 @@ class Rendezvous {
   // Whether the path still leads to this folder.
   bool is_in_place() const;
   bool has(std::string_view name) const;
+  Result<PrivateDescriptor> open_to_read(std::string_view name) const;
+  // Whether the descriptor, which may be any number, can read the file of that name.
+  bool is_read_through(int descriptor, std::string_view name) const;
   void set(Mark mark, bool is_set) const;
   void clear_marks() const;
   bool is_set_by_another(Mark mark) const { return find_mark(mark) == true; }

@@ -5,11 +5,13 @@
 #include <thread>
 #include <utility>
 
+#include "api/back_off.h"
 #include "ashlar/path.h"
 #include "base/limits.h"
 #include "connect/folder_role.h"
 #include "connect/folder_server.h"
 #include "connect/guest.h"
+#include "connect/guest_transaction.h"
 #include "connect/held.h"
 #include "env/posix/posix_env.h"
 #include "version/file_names.h"
@@ -109,8 +111,8 @@ bool SharedFolder::has_timed_out(Clock::time_point since) const {
 }
 
 SharedFolder::Route SharedFolder::new_guest() {
-  return std::make_shared<Guest>(std::make_shared<HolderLink>(place_, options_.timeout), slots_,
-                                 options_.database.durability);
+  return std::make_shared<Guest>(std::make_shared<HolderLink>(place_, options_.timeout),
+                                 options_.database, slots_, lease_);
 }
 
 Result<SharedFolder::Route> SharedFolder::take_over(bool creates) {
@@ -188,6 +190,7 @@ Result<SharedFolder::Route> SharedFolder::try_election(const Route& failed, Cloc
   }
   if (place_->identity() != identity_ || !place_->is_in_place())
     return Status::io_error(folder_ + " was moved, removed or replaced; connect again");
+  lease_.replace(nullptr);  // it may keep all memory of the former holder
   const bool lacked_archive = holder_lacks_archive();
   Result<Route> route = try_routes(since, is_first && may_create(options_.database));
   if (!is_locked_out(route.status()) || has_timed_out(since))
@@ -251,13 +254,41 @@ Status SharedFolder::via(const WriteOptions* /*write*/, const Use& use) {
   return on_route([&](const DirectGate::Use& held) { return use(*held); }, use);
 }
 
+Status SharedFolder::via_read(const Use& use) {
+  const auto direct = [&](const DirectGate::Use& held) { return use(*held); };
+  if (const DirectGate::Use held = gate_->enter()) return direct(held);
+  if (const Lease::Use leased = lease_.enter()) return use(*leased);
+  return on_route(direct, [&](DatabaseBackend& route) {
+    auto* const guest = dynamic_cast<Guest*>(&route);
+    if (guest == nullptr || lease_.leaves_read_to_holder()) return use(route);
+    const Result<Lease::Use> leased = guest->lease();
+    if (leased.ok()) return use(**leased);
+    // The holder can answer without the memory or the descriptors that a lease needs.
+    const bool may_ask = !remote::is_unreachable(leased.status()) &&
+                         !leased.status().is(StatusCode::kAborted) && WaitLimit::left().count() > 0;
+    return may_ask ? use(route) : leased.status();
+  });
+}
+
 // A guest's loop outlasts a handover, while a direct one would delay it.
 Scan SharedFolder::via_scan(const Open& open) {
-  const auto direct = [&](DirectGate::Use held) {
-    Scan rows = open(*held);
-    return hold_rows(std::move(held), std::move(rows));
+  const auto held_rows = [&](auto use) {
+    Scan rows = open(*use);
+    return hold_rows(std::move(use), std::move(rows));
   };
-  return on_route(direct, open, options_.database.read_only);
+  const bool prefers_socket = options_.database.read_only;
+  if (DirectGate::Use held = prefers_socket ? DirectGate::Use() : gate_->enter())
+    return held_rows(std::move(held));
+  if (Lease::Use leased = lease_.enter()) return held_rows(std::move(leased));
+  const auto routed = [&](DatabaseBackend& route) -> Scan {
+    auto* const guest = dynamic_cast<Guest*>(&route);
+    if (guest == nullptr || lease_.leaves_read_to_holder()) {
+      if (Scan rows = open(route); !rows.ok() || *rows != nullptr) return rows;
+    }
+    ASHLAR_TRY_ASSIGN(Lease::Use leased, guest->lease());
+    return held_rows(std::move(leased));
+  };
+  return on_route(held_rows, routed, prefers_socket);
 }
 
 Result<PinnedValue> SharedFolder::get_pinned(Bytes key, const std::shared_ptr<void>* leases) {
@@ -265,6 +296,8 @@ Result<PinnedValue> SharedFolder::get_pinned(Bytes key, const std::shared_ptr<vo
   if (!held) return Backend::get_pinned(key, leases);
   Result<PinnedValue> value = held->get_pinned(key, leases);
   if (!value.ok() || value->size() < kLargeValueBytes) return value;  // a copy
+  if (held->engine().memory_budget().shared_memory() != nullptr)      // which a forked child lacks
+    return held->Backend::get_pinned(key, leases);
   struct Pin {
     std::shared_ptr<void> lease;
     DirectGate::Use use;
@@ -280,13 +313,19 @@ Result<std::shared_ptr<TransactionBackend>> SharedFolder::begin(const Transactio
   const auto begin_on = [&](DatabaseBackend& route) { return route.begin(options, attempt); };
   const auto direct = [&](DirectGate::Use held) -> Result<std::shared_ptr<TransactionBackend>> {
     ASHLAR_TRY_ASSIGN(auto begun, begin_on(*held));
-    return hold_transaction(std::move(held), std::move(begun));
+    return {std::make_shared<HeldTransaction<DirectGate::Use>>(std::move(held), std::move(begun))};
   };
+  if (DirectGate::Use held = gate_->enter()) return direct(std::move(held));
+  if (Lease::Use leased =
+          turn_after(attempt.conflicts).count() == 0 ? lease_.enter() : Lease::Use())
+    return begin_on_lease(std::move(leased), slots_, options_.database.durability, options, attempt,
+                          0);
   return on_route(direct, begin_on);
 }
 
 Result<Snapshot> SharedFolder::snapshot() {
-  return on_route([&](DirectGate::Use held) { return hold_snapshot(gate_, std::move(held)); },
+  if (Lease::Use leased = lease_.enter()) return hold_snapshot(std::move(leased));
+  return on_route([&](DirectGate::Use held) { return hold_snapshot(std::move(held), gate_); },
                   [](DatabaseBackend& route) { return route.snapshot(); });
 }
 
@@ -325,6 +364,7 @@ void SharedFolder::close_tenure(Tenure& tenure) {
 }
 
 Status SharedFolder::close() {
+  lease_.replace(nullptr);
   for (const std::unique_ptr<Tenure>& tenure : tenures_) close_tenure(*tenure);
   return closed_;
 }

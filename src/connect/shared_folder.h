@@ -9,6 +9,7 @@
 
 #include "api/forwarder.h"
 #include "base/mutex.h"
+#include "connect/current_lease.h"
 #include "connect/receipts.h"
 #include "connect/rendezvous.h"
 #include "connect/tenure.h"
@@ -23,9 +24,9 @@ std::string resolved_path(const std::string& path);
 Result<std::unique_ptr<Database>> connect_to_folder(std::string_view target, ConnectOptions options,
                                                     bool yields);
 
-// While the handle holds the folder, calls go through the gate. Otherwise they go to a route, which
-// is a Guest or a remote::Server. A call that finds its route unreachable elects another and runs
-// again.
+// While the handle holds the folder, calls go through the gate. A guest's reads and transactions
+// begin on its lease. Other calls go to a route, which is a Guest or a remote::Server. A call that
+// finds its route unreachable elects another and runs again.
 //
 // Threads: any, except for reach() and close().
 class SharedFolder final : public DatabaseForwarder {
@@ -58,6 +59,7 @@ class SharedFolder final : public DatabaseForwarder {
   auto on_route(const Direct& direct, const Routed& routed, bool prefers_socket = false)
       -> std::invoke_result_t<const Routed&, DatabaseBackend&>;
   Status via(const WriteOptions* write, const Use& use) override;
+  Status via_read(const Use& use) override;
   Scan via_scan(const Open& open) override;
   Result<Answer> find_receipt(const Call& call);
   Result<Route> route_other_than(const Route& failed, Clock::time_point since, bool is_first);
@@ -88,6 +90,7 @@ class SharedFolder final : public DatabaseForwarder {
   std::vector<std::unique_ptr<Tenure>> tenures_;  // all but the last have given way
   Status closed_;                                 // the failure of an earlier tenure
 
+  CurrentLease lease_;
   Mutex mutex_;
   Route route_ ASHLAR_GUARDED_BY(mutex_);
 };

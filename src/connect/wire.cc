@@ -6,6 +6,8 @@
 
 #include "api/database_internals.h"
 #include "base/coding.h"
+#include "base/printable.h"
+#include "base/release.h"
 #include "connect/wire_fields.h"
 #include "remote/statistics_json.h"
 
@@ -55,12 +57,23 @@ class Encoder {
   std::string* const out_;
 };
 
+void add_to_batch(const Batch::Write& write, Batch* batch) {
+  if (write.operation == Batch::Operation::kDelete) {
+    batch->del(write.key);
+  } else if (write.operation == Batch::Operation::kDeleteRange) {
+    batch->del_range(write.key, write.value);
+  } else if (write.expires_at_ms) {
+    batch->set_until(write.key, write.value, *write.expires_at_ms);
+  } else {
+    batch->set(write.key, write.value, write.ttl);
+  }
+}
+
 class Decoder {
  public:
   explicit Decoder(std::string_view message) : in_(message) {}
 
   void operator()(auto&... values) { (take(values), ...); }
-  bool has_more() const { return in_.left() > 0; }
   Status finish() const { return is_sound() && in_.left() == 0 ? Status() : mismatched_call(); }
   std::vector<std::shared_ptr<void>> release_pointees() { return std::move(pointees_); }
 
@@ -146,8 +159,8 @@ bool has_arguments(const Call& call) {
       return call.update != nullptr;
     case Method::kCreateIndex:
       return call.index != nullptr;
-    case Method::kBegin:
-      return call.transaction != nullptr;
+    case Method::kCommit:
+      return call.commit != nullptr;
     case Method::kGroup:
       return call.query != nullptr && call.grouping != nullptr;
     default:
@@ -164,22 +177,16 @@ Status decode_whole(std::string_view message, auto* value) {
 }  // namespace
 }  // namespace wire
 
-void add_to_batch(const Batch::Write& write, Batch* batch) {
-  if (write.operation == Batch::Operation::kDelete) {
-    batch->del(write.key);
-  } else if (write.operation == Batch::Operation::kDeleteRange) {
-    batch->del_range(write.key, write.value);
-  } else if (write.expires_at_ms) {
-    batch->set_until(write.key, write.value, *write.expires_at_ms);
-  } else {
-    batch->set(write.key, write.value, write.ttl);
-  }
+Status check_same_release(std::string_view peer, std::string_view release) {
+  if (release == release_name()) return {};
+  const std::string runs = release.empty() ? "0.6.0 or earlier" : printable(release);
+  return Status::unsupported(std::string(peer) + " runs release " + runs + ", not " +
+                             std::string(release_name()) +
+                             "; all processes of a folder must run the same release");
 }
 
 void encode(const Request& request, std::string* out) {
   wire::Encoder{out}(kWireVersion, request);
-  if (!request.queued.empty() || request.scan != 0)
-    wire::Encoder{out}(request.queued, request.scan);
 }
 
 void encode(const Reply& reply, std::string* out) {
@@ -194,11 +201,9 @@ Status decode(std::string_view message, Request* request) {
   wire::Decoder decoder(message);
   uint64_t version = 0;
   decoder(version);
-  if (version != kWireVersion) {
-    return Status::unsupported("the folder's holder runs an incompatible release of Ashlar");
-  }
+  if (version != kWireVersion)
+    return check_same_release("this guest", version < kWireVersion ? "" : "with another protocol");
   decoder(*request);
-  if (decoder.has_more()) decoder(request->queued, request->scan);
   request->arguments = decoder.release_pointees();
   return wire::has_arguments(request->call) ? decoder.finish() : mismatched_call();
 }

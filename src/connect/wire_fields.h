@@ -13,7 +13,10 @@ concept Is = std::same_as<std::remove_const_t<Actual>, Type>;
 
 // The greatest value of each enumeration.
 constexpr auto last(Method) {
-  return Method::kUsed;
+  return Method::kEndTurn;
+}
+constexpr auto last(EntryKind) {
+  return EntryKind::kDeleteRange;
 }
 constexpr auto last(Reply::Kind) {
   return Reply::Kind::kProgress;
@@ -49,14 +52,14 @@ constexpr auto last(CollectionValue::Type) {
 // Each passes the fields of a struct to `code`, which writes or reads them.
 void fields(auto& /*code*/, Is<std::monostate> auto& /*of*/) {}
 void fields(auto& code, Is<Request> auto& of) {
-  code(of.session, of.object, of.wants_progress, of.call);
+  code(of.session, of.wants_reply, of.wants_progress, of.call);
 }
 void fields(auto& code, Is<Reply> auto& of) {
   code(of.kind, of.status, of.answer, of.done, of.total);
 }
 void fields(auto& code, Is<Call> auto& of) {
   code(of.method, of.key, of.value, of.operand, of.expected, of.desired, of.number, of.reverse,
-       of.limit, of.keys, of.batch, of.update, of.grouping, of.query, of.index, of.transaction,
+       of.limit, of.keys, of.batch, of.update, of.grouping, of.query, of.index, of.commit,
        of.write.durability, of.write.ttl, of.receipt.slot, of.receipt.number);
 }
 void fields(auto& code, Is<Batch::Write> auto& of) {
@@ -121,11 +124,47 @@ void fields(auto& code, Is<ChangeSet> auto& of) {
 void fields(auto& code, Is<Commits> auto& of) {
   code(of.commits, of.token);
 }
-void fields(auto& code, Is<Opened> auto& of) {
-  code(of.object, of.sequence);
+void fields(auto& code, Is<Rows> auto& of) {
+  code(of.rows, of.end, of.end_token);
 }
-void fields(auto& code, Is<Page> auto& of) {
-  code(of.cursor, of.rows, of.end, of.end_token);
+void fields(auto& code, Is<SharedRange> auto& of) {
+  code(of.offset, of.bytes);
+}
+void fields(auto& code, Is<SharedMemtable> auto& of) {
+  code(of.id, of.expected_keys, of.arena, of.index);
+}
+void fields(auto& code, Is<ViewDescription::Image> auto& of) {
+  code(of.file_number, of.memory);
+}
+void fields(auto& code, Is<Grant::Index> auto& of) {
+  code(of.id, of.definition, of.state, of.ready_at);
+}
+void fields(auto& code, Is<Grant> auto& of) {
+  code(of.tenure, of.lease, of.view.number, of.view.page, of.view.files, of.view.images,
+       of.view.memtables, of.rules, of.indexes);
+}
+void fields(auto& code, Is<RangeFilter::Form> auto& of) {
+  code(of.text, of.numbers, of.places);
+}
+void fields(auto& code, Is<WriteSet::Write> auto& of) {
+  code(of.kind, of.key, of.value, of.expires_at_ms);
+}
+void fields(auto& code, Is<TransactionRecord::Range> auto& of) {
+  code(of.from, of.to, of.filter);
+}
+void fields(auto& code, Is<TransactionRecord::Change> auto& of) {
+  code(of.key, of.begin, of.end, of.is_pinned);
+}
+void fields(auto& code, Is<TransactionRecord> auto& of) {
+  code(of.sequence, of.clock_ms, of.has_told_time, of.rules, of.keys, of.ranges, of.filters,
+       of.first_deadline_ms, of.named_deadline_ms, of.named_key, of.partial_rows, of.writes,
+       of.changes);
+}
+void fields(auto& code, Is<GuestCommit::Patch> auto& of) {
+  code(of.update, of.expires_at_ms);
+}
+void fields(auto& code, Is<GuestCommit> auto& of) {
+  code(of.lease, of.turn, of.options, of.record, of.patches);
 }
 
 }  // namespace ashlar::sharing::wire

@@ -255,6 +255,7 @@ uint64_t ClockKeeper::rewind() {
   if (recorded_time_ms(engine_) > step.to_ms) record_time(engine_, step.to_ms, true);
   must_announce_ = false;
   clock.rewind_from(engine_.last_visible(), step.to_ms);
+  engine_.outdate_leases();
   return step.from_ms - step.to_ms;
 }
 

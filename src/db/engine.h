@@ -1,8 +1,8 @@
 // The engine: one open database folder, without transactions, documents or queries.
 //
 // Engine is a facade. engine_open.cc connects its parts and opens and closes the folder, engine.cc
-// has the calls that involve more than one part, engine_history.cc keeps the epochs, and
-// engine_statistics.cc collects statistics.
+// has the calls that involve more than one part, engine_history.cc keeps the epochs,
+// engine_sharing.cc lends views to other processes, and engine_statistics.cc collects statistics.
 #pragma once
 
 #include <atomic>
@@ -39,6 +39,7 @@
 #include "db/core/engine_context.h"
 #include "db/core/health.h"
 #include "db/core/task.h"
+#include "db/lent_view.h"
 #include "db/log/checkpoint.h"
 #include "db/log/log_retention.h"
 #include "db/memory/memory_manager.h"
@@ -59,6 +60,7 @@
 
 namespace ashlar {
 
+struct BorrowedView;
 class Recovery;
 
 // A call that only forwards is documented in the part that it forwards to. ARCHITECTURE.md gives
@@ -90,6 +92,11 @@ class Engine {
   // `now_ms`: the time by which entries are expired; 0: now.
   Status find(std::string_view key, const Snapshot* snapshot, FoundEntry* found,
               uint64_t now_ms = 0) const;
+  // The same in a view that the caller holds.
+  Status find_in(const ReadView& view, std::string_view key, SequenceNumber visible,
+                 FoundEntry* found, uint64_t now_ms) const {
+    return reader_.find_in(view, key, visible, found, now_ms);
+  }
   Status find_many(std::span<const std::string_view> keys, const Snapshot* snapshot,
                    const VisitValue& visit, uint64_t now_ms = 0) const {
     return reader_.find_many(keys, snapshot, visit, now_ms);
@@ -124,7 +131,10 @@ class Engine {
 
   // --- Writing ---
   uint64_t write_rules() const { return commits_.write_rules(); }
-  void set_write_rules(uint64_t rules) { commits_.set_write_rules(rules); }
+  void set_write_rules(uint64_t rules) {
+    commits_.set_write_rules(rules);
+    outdate_leases();
+  }
   Status set(std::string_view key, std::string_view value, const WriteOptions& options,
              uint64_t rules = 0);
   Status write(Commit* commit, std::optional<Durability> durability) {
@@ -208,6 +218,28 @@ class Engine {
   // write_through() past the relay, with Durability::kProcess.
   Status write_directly(CommitGate* gate, Commit* commit) {
     return commits_.write_through(gate, commit, Durability::kProcess);
+  }
+
+  // --- Lending views to other processes ---
+  // From the first call on, memtables and images are in the budget's shared memory.
+  Result<SharedPage*> share_memory();
+  // After that call. `readers` must outlive the result. After kConflict, another call may succeed.
+  Result<std::unique_ptr<LentView>> lend_view(const std::atomic<uint64_t>* readers,
+                                              ViewDescription* description);
+  void outdate_leases() { views_.outdate_leases(); }
+  void on_outdated_leases(std::function<void()> listener) {
+    views_.on_outdated_leases(std::move(listener));
+  }
+  void note_scan_costs(uint64_t cost, uint64_t further_runs) {
+    triggers_.note_scan_costs(cost, further_runs);
+  }
+  // A read-only engine without files of its own, which has this one view for ever. So [LEASE-5] no
+  // reader can come to a view that lacks the versions of its snapshot. `slot` must outlive it.
+  static Result<std::unique_ptr<Engine>> borrow(const std::string& path, Options options,
+                                                BorrowedView view, LeaseSlot* slot);
+  // For such an engine: see CommitPipeline::follow().
+  void follow(SequenceNumber visible) {
+    if (visible > last_visible()) commits_.follow(visible);
   }
 
   // --- Background ---
@@ -338,6 +370,7 @@ class Engine {
   std::recursive_mutex start_mutex_;
   std::atomic<bool> runs_background_work_{false};
   Mutex history_mutex_;  // one change of the history at a time; taken before the manifest's lock
+  Mutex sharing_mutex_;  // for share_memory(); taken before the commit lock
   std::atomic<CommitRelay*> relay_{nullptr};
 };
 

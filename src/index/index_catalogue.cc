@@ -99,6 +99,14 @@ Result<std::unique_ptr<IndexCatalogue>> IndexCatalogue::open(Engine& engine, con
   return catalogue;
 }
 
+std::unique_ptr<IndexCatalogue> IndexCatalogue::borrow(Engine& engine,
+                                                       std::shared_ptr<const IndexSet> set) {
+  std::unique_ptr<IndexCatalogue> catalogue(new IndexCatalogue(engine));
+  engine.set_write_rules(set->rules());
+  catalogue->publish(std::move(set));
+  return catalogue;
+}
+
 Status IndexCatalogue::load() {
   std::vector<ListedIndex> indexes;
   const auto cursor =

@@ -41,6 +41,9 @@ class IndexCatalogue : public WriteCompanionSource {
   // A follower only reads the definitions; see follow().
   static Result<std::unique_ptr<IndexCatalogue>> open(Engine& engine, const Logger& logger = {},
                                                       Engine::Role role = Engine::Role::kLeader);
+  // For an engine on a borrowed view, with the indexes of its lender.
+  static std::unique_ptr<IndexCatalogue> borrow(Engine& engine,
+                                                std::shared_ptr<const IndexSet> set);
   // Stops building; it goes on when the database is opened again.
   ~IndexCatalogue() override;
 

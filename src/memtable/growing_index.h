@@ -37,6 +37,7 @@ class GrowingIndex {
   // The memory of the whole index, all zeros again, and whether its pages are there. Afterwards the
   // index is of no use.
   std::pair<HugeBuffer, bool> take_memory();
+  const HugeBuffer& memory() const { return whole_.memory(); }
 
   // As of HashIndex. Writer only.
   bool has_room(std::size_t count) const {

@@ -44,6 +44,7 @@ class HashIndex {
   static std::size_t memory_bytes(std::size_t expected);
   // All zeros again. Afterwards the index is of no use.
   HugeBuffer take_memory();
+  const HugeBuffer& memory() const { return memory_; }
 
   // Whether `count` more keys are sure to find free slots. Writer only.
   bool has_room(std::size_t count) const {

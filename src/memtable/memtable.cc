@@ -40,7 +40,7 @@ constexpr std::size_t whole_pages(std::size_t bytes) {
 }  // namespace
 
 Result<std::shared_ptr<Memtable>> Memtable::create(std::size_t capacity, uint64_t log_position,
-                                                   MemtableMemory* memory) {
+                                                   MemtableMemory* memory, Sharing sharing) {
   const std::size_t expected = capacity / (kTypicalRecordBytes + kIndexBytesPerRecord);
   const std::size_t index_bytes = whole_pages(GrowingIndex::whole_bytes(expected) + kPageBytes - 1);
   const std::size_t small_index_bytes = GrowingIndex::small_bytes(expected);
@@ -48,6 +48,16 @@ Result<std::shared_ptr<Memtable>> Memtable::create(std::size_t capacity, uint64_
                                            std::size_t{kRecordLimit} * 8);
   std::optional<AscendingSamples::Memory> samples = AscendingSamples::allocate(arena_bytes);
   if (!samples) return Status::out_of_memory("can't allocate a memtable's samples");
+  if (memory->budget() != nullptr && memory->budget()->shared_memory() != nullptr) {
+    auto shared = memory->take_shared(arena_bytes, index_bytes + kPageBytes);
+    if (shared.ok()) {
+      Contents* const contents = std::construct_at(contents_in(shared->index));
+      return std::shared_ptr<Memtable>(new Memtable(capacity, *std::move(shared), {},
+                                                    std::move(*samples), expected, log_position,
+                                                    memory, contents));
+    }
+    if (sharing == Sharing::kRequired) return shared.status();
+  }
   ASHLAR_TRY_ASSIGN(MemtableMemory::Piece piece, memory->take(capacity, arena_bytes, index_bytes));
   std::unique_ptr<Memtable> memtable;
   try {
@@ -66,25 +76,30 @@ Result<std::shared_ptr<Memtable>> Memtable::create(std::size_t capacity, uint64_
 
 Memtable::Memtable(std::size_t capacity, MemtableMemory::Piece piece, HugeBuffer small_index,
                    AscendingSamples::Memory samples, std::size_t expected, uint64_t log_position,
-                   MemtableMemory* memory)
+                   MemtableMemory* memory, Contents* shared)
     : capacity_(capacity),
       enough_logged_bytes_(wants_single_segment(capacity) ? capacity / 2 : kLargeValuesBytes),
       memory_(memory),
       arena_(std::move(piece.arena)),
       index_(expected, {std::move(piece.index), piece.index_is_touched, std::move(small_index)}),
       log_position_(log_position),
+      contents_(shared != nullptr ? *shared : private_contents_),
+      indexed_(shared != nullptr),
       samples_(std::move(samples)),
+      expected_keys_(expected),
       touched_(piece.touched),
       order_(*this) {
-  moments_.reserve(arena_.size() / kBytesBetweenMoments);
+  if (memory != nullptr) moments_.reserve(arena_.size() / kBytesBetweenMoments);
   range_tombstone_versions_.push_back(std::make_unique<const TombstoneLayers>());
   range_tombstones_.store(range_tombstone_versions_.back().get(), std::memory_order_release);
 }
 
 Memtable::~Memtable() {
+  if (memory_ == nullptr) return;
   if (memory_->budget() != nullptr) {
     memory_->budget()->release(MemoryUse::kMetadata, range_tombstone_bytes());
   }
+  if (is_shared()) return;  // others may still read it, so it is neither cleared nor used again
   const std::size_t steps = (used_bytes() + kTouchBytes - 1) / kTouchBytes;
   const std::size_t touched =
       std::max(touched_.load(std::memory_order_relaxed), steps * kTouchBytes);
@@ -127,7 +142,7 @@ double Memtable::free_share() const {
 
 bool Memtable::fits(std::size_t bytes, std::size_t count) const {
   const std::size_t order = (entry_count() + count) * kOrderBytesPerRecord;
-  return end_.load(std::memory_order_relaxed) + record_bytes(bytes, count) + order <=
+  return contents_.end.load(std::memory_order_relaxed) + record_bytes(bytes, count) + order <=
              arena_.size() &&
          index_.has_room(count + (is_indexed() ? 0 : entry_count())) && !full_of_range_tombstones_;
 }
@@ -151,7 +166,7 @@ bool Memtable::fits(std::size_t bytes, std::size_t count) const {
       logged_bytes_.store(logged_bytes() + operation.size(), std::memory_order_relaxed);
     }
   }
-  largest_sequence_ = sequence;
+  contents_.largest_sequence.store(sequence, std::memory_order_relaxed);
 
   if (decoded.kind == EntryKind::kDeleteRange) {
     note_range_tombstone(to);
@@ -164,7 +179,7 @@ bool Memtable::fits(std::size_t bytes, std::size_t count) const {
 
 void Memtable::add(SequenceNumber sequence, std::string_view operation, const Operation& decoded,
                    uint64_t hash, uint64_t log_position) {
-  const std::size_t at = end_.load(std::memory_order_relaxed);
+  const std::size_t at = contents_.end.load(std::memory_order_relaxed);
   const std::size_t next = write_record(at, sequence, operation, decoded, log_position);
   if (decoded.kind == EntryKind::kDeleteRange) {
     if (!is_indexed() && has_many_range_tombstones()) begin_index(at);
@@ -174,16 +189,16 @@ void Memtable::add(SequenceNumber sequence, std::string_view operation, const Op
     const auto number = static_cast<RecordNumber>(at / 8);
     count_entry(record(number), is_indexed() ? put_into_index(hash, number) : 0);
   }
-  end_.store(next, std::memory_order_release);
+  contents_.end.store(next, std::memory_order_release);
 }
 
 void Memtable::append(SequenceNumber sequence, std::string_view operation,
                       const Operation& decoded) {
   if (is_indexed()) return add(sequence, operation, decoded, hash_key(decoded.key));
-  const std::size_t at = end_.load(std::memory_order_relaxed);
+  const std::size_t at = contents_.end.load(std::memory_order_relaxed);
   const std::size_t next = write_record(at, sequence, operation, decoded, 0);
   if (decoded.kind != EntryKind::kDeleteRange) count_entry(arena_.data() + at, 0);
-  end_.store(next, std::memory_order_release);
+  contents_.end.store(next, std::memory_order_release);
 }
 
 void Memtable::end_appending() {
@@ -201,23 +216,23 @@ bool Memtable::has_many_range_tombstones() const {
 [[gnu::always_inline]] inline void Memtable::count_entry(const char* record,
                                                          RecordNumber previous) {
   count_live(record, previous);
-  entry_count_.store(entry_count() + 1, std::memory_order_relaxed);
-  if (!has_entries_.load(std::memory_order_relaxed)) {
-    has_entries_.store(true, std::memory_order_release);
+  contents_.entry_count.store(entry_count() + 1, std::memory_order_relaxed);
+  if (!contents_.has_entries.load(std::memory_order_relaxed)) {
+    contents_.has_entries.store(true, std::memory_order_release);
   }
 }
 
 [[gnu::always_inline]] inline void Memtable::count_live(const char* record, RecordNumber previous) {
-  const uint64_t live = live_keys_.load(std::memory_order_relaxed);
+  const uint64_t live = contents_.live_keys.load(std::memory_order_relaxed);
   const bool was_live = previous != 0 && kind_of(this->record(previous)) == EntryKind::kSet;
   if (kind_of(record) == EntryKind::kSet) {
-    if (!was_live) live_keys_.store(live + 1, std::memory_order_relaxed);
+    if (!was_live) contents_.live_keys.store(live + 1, std::memory_order_relaxed);
     return;
   }
-  if (!has_deletes()) has_deletes_.store(true, std::memory_order_release);
+  if (!has_deletes()) contents_.has_deletes.store(true, std::memory_order_release);
   if (!was_live) return;
-  if (live == 1) emptied_at_.store(sequence_of(record), std::memory_order_relaxed);
-  live_keys_.store(live - 1, std::memory_order_release);
+  if (live == 1) contents_.emptied_at.store(sequence_of(record), std::memory_order_relaxed);
+  contents_.live_keys.store(live - 1, std::memory_order_release);
 }
 
 RecordNumber Memtable::put_into_index(uint64_t hash, RecordNumber number) {
@@ -263,7 +278,7 @@ void Memtable::begin_index(std::size_t end) {
   for (std::size_t i = count - std::min(count, waiting.size()); i < count; ++i) {
     put(waiting[i % waiting.size()]);
   }
-  live_keys_.fetch_sub(replaced, std::memory_order_relaxed);
+  contents_.live_keys.fetch_sub(replaced, std::memory_order_relaxed);
   indexed_.store(true, std::memory_order_release);
   if (hint_ != nullptr) index_.show_buckets_to(hint_);
 }
@@ -272,12 +287,12 @@ void Memtable::begin_index(std::size_t end) {
                                                                   std::string_view key) {
   if (first_entry_ == nullptr) {
     first_entry_ = record;
-    common_prefix_.store(key.size(), std::memory_order_relaxed);
+    contents_.common_prefix.store(key.size(), std::memory_order_relaxed);
     return;
   }
-  const std::size_t common = common_prefix_.load(std::memory_order_relaxed);
+  const std::size_t common = contents_.common_prefix.load(std::memory_order_relaxed);
   const std::size_t left = common_prefix_bytes(key_of(first_entry_), key, common);
-  if (left < common) common_prefix_.store(left, std::memory_order_relaxed);
+  if (left < common) contents_.common_prefix.store(left, std::memory_order_relaxed);
 }
 
 [[gnu::always_inline]] inline void Memtable::note_order(const char* record, std::string_view key) {
@@ -297,14 +312,15 @@ std::size_t Memtable::place_behind(SequenceNumber since) const {
 }
 
 // Its bounds stay in the arena.
-[[gnu::noinline]] void Memtable::note_range_tombstone(const char* record) {
+[[gnu::noinline]] void Memtable::note_range_tombstone(char* record) {
+  store<uint32_t>(record + 8, std::exchange(last_range_tombstone_, number_of(record)));
   const EntryView entry = entry_of(record);
   new_range_tombstones_.push_back({entry.key, entry.value, entry.sequence});
 }
 
 void Memtable::note_end_of_commit() {
   if (used_bytes() >= next_moment_) {
-    moments_.push_back({largest_sequence_, used_bytes()});
+    moments_.push_back({largest_sequence(), used_bytes()});
     next_moment_ = used_bytes() + kBytesBetweenMoments;
   }
   if (new_range_tombstones_.empty()) return;
@@ -317,11 +333,12 @@ void Memtable::note_end_of_commit() {
   full_of_range_tombstones_ = range_tombstone_copies_ > kMaximumRangeTombstoneCopies ||
                               range_tombstone_bytes() > std::max(capacity_, kMinimumMemtableBytes);
   range_tombstones_.store(range_tombstone_versions_.back().get(), std::memory_order_release);
+  contents_.last_range_tombstone.store(last_range_tombstone_, std::memory_order_release);
 }
 
 bool Memtable::get(std::string_view key, uint64_t hash, SequenceNumber visible,
                    EntryView* entry) const {
-  if (!has_entries_.load(std::memory_order_acquire)) return false;
+  if (!contents_.has_entries.load(std::memory_order_acquire)) return false;
   const RecordNumber newest =
       is_indexed()
           ? index_.find(hash, [&](RecordNumber candidate) { return key_at(candidate) == key; })

@@ -52,9 +52,17 @@ struct LoggedOperation {
   std::string_view bytes;
 };
 
+// Where another process finds a memtable.
+struct SharedMemtable {
+  uint64_t id = 0;  // unique in the writer's process
+  uint64_t expected_keys = 0;
+  SharedRange arena{};
+  SharedRange index{};
+};
+
 // Ownership: shared by the engine's read views and the iterators made from it.
 // Threads:   one writer (the holder of the commit lock) calls add(); any number may read meanwhile.
-// Invariants: [MEM-1] a record is complete before the hash index or `end_` leads to it.
+// Invariants: [MEM-1] a record is complete before the hash index or `end` leads to it.
 //             [MEM-2] whoever finds nothing indexed reads at a moment at which all keys ascended:
 //             those that are out of order were added later, and lie behind the others.
 class Memtable : public std::enable_shared_from_this<Memtable> {
@@ -76,9 +84,25 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
  public:
   // `capacity` bounds all of its memory, which is taken at once; at most 128 MiB.
   // `log_position` is where the log of its first record begins.
+  // It is shared if the budget has shared memory; with kOptional, only if that has room.
+  enum class Sharing : unsigned char { kOptional, kRequired };
   static Result<std::shared_ptr<Memtable>> create(std::size_t capacity, uint64_t log_position,
-                                                  MemtableMemory* memory);
+                                                  MemtableMemory* memory,
+                                                  Sharing sharing = Sharing::kOptional);
   ~Memtable();
+
+  // --- memtable_sharing.cc ---
+  // Whether other processes can map it. It is then indexed from the start.
+  bool is_shared() const { return arena_.is_shared(); }
+  SharedMemtable describe() const;
+  // Not beside the writer. kOutOfMemory.
+  Result<std::shared_ptr<Memtable>> copy_to_shared_memory() const;
+  // Itself if it is shared, or else such a copy, which it keeps. Writing must then have ended.
+  Result<std::shared_ptr<Memtable>> lendable();
+  // A memtable of another process, only to be read. `descriptor` is that of its SharedMemory.
+  static Result<std::shared_ptr<Memtable>> map(int descriptor, const SharedMemtable& shared);
+  // For such a one: takes over the range tombstones of the writer's commits so far. Any thread.
+  void follow_writer();
 
   // What `count` operations of `bytes` bytes in all take, at most, of used_bytes().
   static constexpr std::size_t record_bytes(std::size_t bytes, std::size_t count) {
@@ -211,6 +235,7 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
     order_.sorted();
     order_.merge_runs();
   }
+  bool has_runs_to_merge() const { return order_.has_runs_to_merge(); }
   // Whether so much waits for it that it pays. What ascends is read and flushed as it lies, and has
   // an order only once somebody has gone through it backward or asked how many keys it has.
   bool wants_sorting() const {
@@ -221,28 +246,30 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   }
 
   // Looks at nothing that changes with each write.
-  bool has_entries() const { return has_entries_.load(std::memory_order_relaxed); }
+  bool has_entries() const { return contents_.has_entries.load(std::memory_order_relaxed); }
   bool empty() const { return entry_count() == 0 && range_tombstones().empty(); }
   // Whether a reader at `visible` may find a key that is not deleted; ranges of keys aside.
   bool may_show_keys(SequenceNumber visible) const {
-    return live_keys_.load(std::memory_order_acquire) > 0 ||
-           emptied_at_.load(std::memory_order_relaxed) > visible;
+    return contents_.live_keys.load(std::memory_order_acquire) > 0 ||
+           contents_.emptied_at.load(std::memory_order_relaxed) > visible;
   }
   // Whether a key was deleted; ranges of keys aside.
-  bool has_deletes() const { return has_deletes_.load(std::memory_order_acquire); }
+  bool has_deletes() const { return contents_.has_deletes.load(std::memory_order_acquire); }
   // Whether each key so far came behind all before it.
   bool ascends() const { return ascends_.load(std::memory_order_relaxed); }
   // Whether the hash index leads to all records, and not yet to none.
   bool is_indexed() const { return indexed_.load(std::memory_order_acquire); }
-  uint64_t entry_count() const { return entry_count_.load(std::memory_order_relaxed); }
-  std::size_t used_bytes() const { return end_.load(std::memory_order_relaxed); }
+  uint64_t entry_count() const { return contents_.entry_count.load(std::memory_order_relaxed); }
+  std::size_t used_bytes() const { return contents_.end.load(std::memory_order_relaxed); }
   // The same for whoever is going to look at what lies before.
-  std::size_t complete_end() const { return end_.load(std::memory_order_acquire); }
+  std::size_t complete_end() const { return contents_.end.load(std::memory_order_acquire); }
   uint64_t log_position() const { return log_position_; }
   // For one that was made before its time; to be called before it is used.
   void begin_log_at(uint64_t position) { log_position_ = position; }
-  // Of what was added; 0 when empty. Writer only, or once writing has ended.
-  SequenceNumber largest_sequence() const { return largest_sequence_; }
+  // Of what was added; 0 when empty. At least that of the records before complete_end().
+  SequenceNumber largest_sequence() const {
+    return contents_.largest_sequence.load(std::memory_order_relaxed);
+  }
 
   // What a record of a sorted run is; see memtable_order.h.
   std::string_view key_at(RecordNumber number) const { return key_of(record(number)); }
@@ -308,9 +335,32 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
  private:
   friend class MemtableOrder;
 
+  // What the writer tells readers, besides records and index.
+  struct Contents {
+    // Written once, and beside what rarely changes: an empty memtable costs readers nothing.
+    std::atomic<bool> has_entries{false};
+    std::atomic<bool> has_deletes{false};
+    // Of the commits so far. Its `previous` leads to the one before.
+    std::atomic<RecordNumber> last_range_tombstone{0};
+    // From here on what changes with every write. Behind the last complete record; 8, as record 0
+    // is "none":
+    alignas(64) std::atomic<std::size_t> end{8};
+    std::atomic<uint64_t> entry_count{0};
+    std::atomic<uint64_t> live_keys{0};         // whose newest record is a set
+    std::atomic<SequenceNumber> emptied_at{0};  // when the last of them was deleted
+    std::atomic<SequenceNumber> largest_sequence{0};
+    // Bytes that all keys so far begin with: those of the first entry's key.
+    std::atomic<std::size_t> common_prefix{0};
+  };
+  // A shared memtable has them in the last page of its index.
+  static Contents* contents_in(HugeBuffer& index) {
+    return reinterpret_cast<Contents*>(index.data() + index.size() - kPageBytes);
+  }
+
+  // `shared` is null for a private one, and `memory` for one of another process.
   Memtable(std::size_t capacity, MemtableMemory::Piece piece, HugeBuffer small_index,
            AscendingSamples::Memory samples, std::size_t expected, uint64_t log_position,
-           MemtableMemory* memory);
+           MemtableMemory* memory, Contents* shared = nullptr);
   const char* record(RecordNumber number) const { return arena_.data() + std::size_t{number} * 8; }
   void touch_front(bool in_order);
   // Where the first step begins that the writer will not reach while its pages are taken: he takes
@@ -329,7 +379,7 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   // Whether nearly all of it is large values that nothing has replaced.
   bool is_of_lasting_values() const {
     return logged_bytes() > used_bytes() / 8 * 7 &&
-           live_keys_.load(std::memory_order_relaxed) > entry_count() / 8 * 7;
+           contents_.live_keys.load(std::memory_order_relaxed) > entry_count() / 8 * 7;
   }
   // Whether the small index will soon be full.
   bool wants_index_pages() const {
@@ -403,7 +453,7 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   void begin_index(std::size_t end);
   // Returns the next older record of the key; 0 if there is none.
   RecordNumber put_into_index(uint64_t hash, RecordNumber number);
-  void note_range_tombstone(const char* record);
+  void note_range_tombstone(char* record);
   void note_end_of_commit();
   void count_live(const char* record, RecordNumber previous);
   // get(), as far as the newest version, while nothing is indexed.
@@ -418,25 +468,15 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   GrowingIndex index_;
   BucketHint* hint_ = nullptr;  // writer only
   uint64_t log_position_;
-  // Written once, and beside what never changes: an empty memtable costs readers nothing.
-  std::atomic<bool> has_entries_{false};
-  std::atomic<bool> has_deletes_{false};
+  Contents& contents_;
   std::atomic<bool> ascends_{true};
-  std::atomic<bool> indexed_{false};
+  std::atomic<bool> indexed_;
   mutable std::atomic<uint64_t> gets_in_order_{0};  // about; of keys at or behind the first one
-  // From here on what changes with every write. Behind the last complete record; 8, as record 0 is
-  // "none":
-  alignas(64) std::atomic<std::size_t> end_{8};
-  std::atomic<uint64_t> entry_count_{0};
+  Contents private_contents_;
   std::atomic<std::size_t> logged_bytes_{0};  // of large operations whose place in the log is known
-  std::atomic<uint64_t> live_keys_{0};        // whose newest record is a set
-  std::atomic<SequenceNumber> emptied_at_{0};  // when the last of them was deleted
-  SequenceNumber largest_sequence_ = 0;
   std::size_t next_moment_ = kBytesBetweenMoments;  // writer only
   std::vector<Moment> moments_;                     // the same; has room for all
 
-  // Bytes that all keys so far begin with: those of the first entry's key.
-  std::atomic<std::size_t> common_prefix_{0};
   const char* first_entry_ = nullptr;  // writer only
   const char* last_entry_ = nullptr;   // writer only; while it ascends
   AscendingSamples samples_;           // taken while it ascends
@@ -447,6 +487,14 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   std::atomic<std::size_t> range_tombstone_bytes_{0};
   bool full_of_range_tombstones_ = false;   // writer only
   std::size_t range_tombstone_copies_ = 0;  // writer only
+  RecordNumber last_range_tombstone_ = 0;   // writer only
+
+  static inline std::atomic<uint64_t> last_id_{0};
+  const uint64_t id_ = ++last_id_;
+  const std::size_t expected_keys_;
+  std::mutex sharing_mutex_;  // for changes of the next two
+  std::shared_ptr<Memtable> shared_copy_;
+  std::atomic<RecordNumber> followed_range_tombstone_{0};
 
   std::atomic<std::size_t> touched_;  // bytes of the arena; changed by touch_ahead() only
 

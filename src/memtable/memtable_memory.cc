@@ -44,10 +44,21 @@ Result<MemtableMemory::Piece> MemtableMemory::take(std::size_t capacity, std::si
   return piece;
 }
 
+Result<MemtableMemory::Piece> MemtableMemory::take_shared(std::size_t arena_bytes,
+                                                          std::size_t index_bytes) const {
+  Piece piece;
+  ASHLAR_TRY_ASSIGN(piece.arena,
+                    HugeBuffer::allocate_shared(arena_bytes, MemoryUse::kMemtable, budget_));
+  ASHLAR_TRY_ASSIGN(piece.index,
+                    HugeBuffer::allocate_shared(index_bytes, MemoryUse::kMemtable, budget_));
+  return piece;
+}
+
 void MemtableMemory::give_back(std::size_t capacity, Piece piece) {
   if (capacity != capacity_) return;
   const std::lock_guard lock(mutex_);
   --in_use_;
+  if (budget_ != nullptr && budget_->shared_memory() != nullptr) return;
   if (piece.arena && in_use_ + kept_.size() < most_) kept_.push_back(std::move(piece));
 }
 

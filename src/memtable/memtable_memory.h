@@ -18,8 +18,8 @@ namespace ashlar {
 class MemtableMemory {
  public:
   struct Piece {
-    HugeBuffer arena;
-    HugeBuffer index;               // zeros
+    HugeBuffer arena{};
+    HugeBuffer index{};             // zeros
     std::size_t touched = 0;        // bytes of the arena whose pages are there
     bool index_is_touched = false;  // its pages are there
   };
@@ -33,6 +33,8 @@ class MemtableMemory {
   // For a memtable of any capacity; what the arena holds is left from its last use. If nothing is
   // kept, it is memory in the pages that are the first at hand. kOutOfMemory.
   Result<Piece> take(std::size_t capacity, std::size_t arena_bytes, std::size_t index_bytes);
+  // From the budget's shared memory, which is never kept. kOutOfMemory.
+  Result<Piece> take_shared(std::size_t arena_bytes, std::size_t index_bytes) const;
   // Zeros for a GrowingIndex, which are given back by themselves; none if there is no memory, as it
   // can do without.
   HugeBuffer take_small_index(std::size_t bytes) const {

@@ -217,7 +217,7 @@ std::shared_ptr<const SortedRuns> MemtableOrder::sorted() {
   if (end == from) return current_;
 
   SortedRuns next = *current_;
-  const std::size_t prefix = memtable_.common_prefix_.load(std::memory_order_relaxed);
+  const std::size_t prefix = memtable_.contents_.common_prefix.load(std::memory_order_relaxed);
   if (next.runs.empty()) next.prefix_bytes = prefix;
   if (prefix < next.prefix_bytes) {
     next.prefix_bytes = prefix;
@@ -252,9 +252,9 @@ bool MemtableOrder::is_nearly_sorted() {
     return false;
   // A shorter common prefix gives every record a new head.
   const std::unique_lock lock(mutex_, std::try_to_lock);
-  return lock &&
-         (records <= kMaximumQuickRecords ||
-          memtable_.common_prefix_.load(std::memory_order_relaxed) >= current_->prefix_bytes);
+  return lock && (records <= kMaximumQuickRecords ||
+                  memtable_.contents_.common_prefix.load(std::memory_order_relaxed) >=
+                      current_->prefix_bytes);
 }
 
 uint64_t MemtableOrder::searches_to_merge(const SortedRuns& runs, std::size_t place) {

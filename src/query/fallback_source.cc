@@ -17,13 +17,11 @@
 
 #include "base/key_space.h"
 #include "base/try.h"
-#include "document/json_order.h"
-#include "index/stored_document.h"
 #include "query/cost.h"
 #include "query/external_sorter.h"
 #include "query/index_access.h"
-#include "query/query_range_filter.h"
 #include "query/row_source.h"
+#include "query/scan_remainder.h"
 
 namespace ashlar {
 namespace {
@@ -34,66 +32,6 @@ constexpr double kFallbackRowCost = kEntryCost + kFetchCost;
 // An estimate includes deleted entries, and counting has to pass them. It may cost this multiple of
 // what the scan has cost.
 constexpr double kMaximumCountingFactor = 4;
-
-// Bytes that ascend along the scan.
-Result<std::string> position_in_scan(const PlanNode& scan, std::string_view values,
-                                     std::string_view key) {
-  if (scan.access == nullptr) return std::string(key);
-  ASHLAR_TRY_ASSIGN(std::string bytes, position_of_row(values, key, &scan));
-  if (!scan.order.reverse || scan.order.orders_ties) return bytes;
-  std::string inverted;
-  append_text_order_key(bytes, true, &inverted);
-  return inverted;
-}
-
-// The part of a scan that a fallback replaces. As a filter, it passes the matches in that part, as
-// far as it was consumed.
-//
-// Ownership: shared with the transaction, which may outlive the query.
-class ScanRemainder final : public QueryRangeFilter {
- public:
-  ScanRemainder(const PlanNode& scan, const Filter& filter, std::string after)
-      : QueryRangeFilter(filter), after_(std::move(after)) {
-    scan_.access = scan.access;
-    scan_.order = scan.order;
-    if (scan.access != nullptr) scan.access->index->add_wanted_parts(&indexed_parts_);
-  }
-
-  // Nullopt stands for the end of the scan.
-  void set_consumed(std::optional<std::string> position) { consumed_ = std::move(position); }
-
-  // Calls visit(position, values) for each of the document's entries in the rest of the index.
-  template <typename Visit>
-  Status visit_entries(std::string_view key, std::string_view text, const Visit& visit) const {
-    JsonValue document;
-    if (!parse_indexed_document(text, indexed_parts_, &document)) return {};
-    DocumentEntries all;
-    ASHLAR_TRY(scan_.access->index->append_entries(StoredKey(key), document, &all));
-    for (const DocumentEntries::Entry& stored : all.entries) {
-      ASHLAR_TRY_ASSIGN(const IndexEntry entry, split_entry(stored.key, stored.value));
-      ASHLAR_TRY_ASSIGN(std::string place, position_in_scan(scan_, entry.values, key));
-      if (place > after_ && is_within(scan_.access->bounds, entry.values))
-        ASHLAR_TRY(visit(std::move(place), entry.values));
-    }
-    return {};
-  }
-
- private:
-  bool may_be_used(std::string_view key, std::string_view value) override {
-    if (scan_.access == nullptr) return key > after_ && (!consumed_ || key <= *consumed_);
-    bool is_used = false;
-    const Status status = visit_entries(key, value, [&](const std::string& place, auto) {
-      is_used = is_used || !consumed_ || place <= *consumed_;
-      return Status();
-    });
-    return is_used || !status.ok();
-  }
-
-  PlanNode scan_;
-  WantedParts indexed_parts_;
-  const std::string after_;
-  std::optional<std::string> consumed_;
-};
 
 // Reads in a transaction, which does not record it.
 class UnrecordedMoment final : public ReadMoment {
@@ -238,11 +176,7 @@ class FallbackSource : public RowSource {
 
   // Only a transaction's validation looks at it.
   void note_consumed(std::optional<std::string> position) const {
-    if (const TransactionState* const transaction = context_.moment.recorder()) {
-      transaction->record_when_used([remainder = remainder_, position = std::move(position)] {
-        remainder->set_consumed(position);
-      });
-    }
+    remainder_->set_consumed(std::move(position));
   }
 
   Result<bool> next_entry(Row* row) {

@@ -9,6 +9,7 @@
 #include "base/recycled.h"
 #include "base/try.h"
 #include "query/index_access.h"
+#include "query/planner.h"
 
 namespace ashlar {
 namespace {
@@ -86,7 +87,7 @@ std::unique_ptr<Cursor> try_index_lookup(const QuerySpec& spec, const QueryMomen
   if (!spec.sort.empty() || spec.limit == 0 || spec.skip != 0 || spec.after ||
       !spec.forced_plan.empty() || spec.collation != nullptr ||
       spec.projection.kind != Projection::Kind::kWhole || moment.times != TimeOrder::kInstant ||
-      reads.notes_reads() || reads.engine().read_only())
+      reads.notes_reads() || has_unchecked_indexes(reads.engine()))
     return nullptr;
   const auto is_candidate = [&](const auto& index) {
     return is_usable(*index, spec.prefix, spec.filter.root()) && may_help(*index, spec);

@@ -636,7 +636,7 @@ class Planner {
     // A loop expects these plans to show its writes, and to go on after its transaction has ended.
     if (spec_.is_loop && spec_.limit > 1 && (plan->covered || scan->kind == Kind::kScan)) return;
     // A read-only database would first have to check that the indexes are complete.
-    if (scan->kind == Kind::kScan && moment_.engine().read_only()) return;
+    if (scan->kind == Kind::kScan && has_unchecked_indexes(moment_.engine())) return;
     for (const auto& access : accesses_) {
       const Index& index = *access->index;
       const bool is_partial = index.options().sparse || !index.filter().matches_everything();
@@ -662,6 +662,10 @@ class Planner {
 };
 
 }  // namespace
+
+bool has_unchecked_indexes(const Engine& engine) {
+  return engine.read_only() && engine.hosting().lease_slot == nullptr;
+}
 
 Result<Plan> make_plan(const QuerySpec& spec, const Indexes& indexes, ReadMoment& moment) {
   return Planner(spec, indexes, moment).choose();

@@ -21,4 +21,7 @@ Result<Plan> make_plan(const QuerySpec& spec,
                        const std::vector<std::shared_ptr<const Index>>& indexes,
                        ReadMoment& moment);
 
+// Whether an index that is listed as ready may lack entries, since no writer has checked it.
+bool has_unchecked_indexes(const Engine& engine);
+
 }  // namespace ashlar

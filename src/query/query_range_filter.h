@@ -19,8 +19,9 @@ namespace ashlar {
 class QueryRangeFilter : public RangeFilter {
  public:
   explicit QueryRangeFilter(std::string_view filter) : text_(filter) {}
-  explicit QueryRangeFilter(const Filter& filter) { use(filter); }
+  explicit QueryRangeFilter(const Filter& filter) : filter_(filter) { use(filter); }
 
+  Form form() const override { return {filter_ ? filter_->to_json() : text_}; }
   bool may_pass(std::string_view key, std::string_view value) override;
 
  protected:
@@ -31,6 +32,7 @@ class QueryRangeFilter : public RangeFilter {
   void use(const Filter& filter);
 
   const std::string text_;
+  const std::optional<Filter> filter_;  // in place of the text
   std::optional<LimitedMatcher> matcher_;
   WantedParts wanted_;
   std::size_t examined_bytes_ = 0;

@@ -25,7 +25,7 @@ void note_end(const Status& status, ExpiringReads* reads, uint64_t scan) {
 Result<Plan> plan_with_complete_indexes(const QuerySpec& spec, const QueryMoment& moment) {
   Result<Plan> plan = make_plan(spec, moment.indexes, *moment.reads);
   const Engine& engine = moment.reads->engine();
-  if (!engine.read_only() || !plan.ok() || plan->name == "scan") return plan;
+  if (!has_unchecked_indexes(engine) || !plan.ok() || plan->name == "scan") return plan;
   std::vector<std::shared_ptr<const Index>> complete;
   for (const auto& index : moment.indexes) {
     const bool is_concerned = spec.prefix.starts_with(index->options().prefix);

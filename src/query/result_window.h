@@ -1,8 +1,7 @@
 // The order, skip and limit of groups and distinct values.
 //
 // They are applied in the caller's process, to all results in their usual order. So they mean the
-// same on every target, also with a holder or server of release 0.6.0, which would cut the
-// documents instead.
+// same on every target, also with a server of release 0.6.0, which would cut the documents instead.
 #pragma once
 
 #include <functional>

@@ -17,6 +17,24 @@ void ExpiryClock::follow() {
   follows_ = !ASHLAR_MUTANT("replica-uses-own-clock");
 }
 
+void ExpiryClock::publish_to(std::atomic<uint64_t>* place) {
+  published_ = place;
+  uint64_t unset = 0;
+  place->compare_exchange_strong(unset, expired_until_ms_);
+}
+
+void ExpiryClock::follow_holder(std::function<void(uint64_t)> listener) {
+  follows_ = is_guest_ = true;
+  listener_ = std::move(listener);
+}
+
+void ExpiryClock::raise_floor(uint64_t time_ms) {
+  advance_to(time_ms);
+  uint64_t floor = expired_until_ms();
+  while (floor < time_ms && !expired_until_ms_.compare_exchange_weak(floor, time_ms)) {
+  }
+}
+
 void ExpiryClock::report(uint64_t primary_ms) {
   // A report may be late. If it is this far behind, the clock here was wrong instead.
   constexpr uint64_t kLongestDelayMs = 60'000;

@@ -72,11 +72,21 @@ class ExpiryClock {
 
   // The latest deadline that a read or a compaction has treated as passed; 0 if there is none.
   uint64_t expired_until_ms() const { return expired_until_ms_.load(std::memory_order_acquire); }
-  void set_expired_until(uint64_t time_ms) { expired_until_ms_ = time_ms; }
+  void set_expired_until(uint64_t time_ms) {
+    if (std::atomic<uint64_t>* const published = published_) *published = time_ms;
+    expired_until_ms_ = time_ms;
+  }
+  // From now on other processes find that deadline there.
+  void publish_to(std::atomic<uint64_t>* place);
+  // For such a process. Its time is the wall clock's, but at least that of raise_floor(). Later
+  // deadlines go to the listener, which is to tell the holder, and to raise the floor.
+  void follow_holder(std::function<void(uint64_t)> listener);
+  void raise_floor(uint64_t time_ms);
   // To be called with the expiry field of an entry that is not live, before anything depends on
   // that. Unless the clock follows, a later deadline goes to the listener, which is to set it.
   void note_expired(uint64_t expiry) const {
-    if (deadline_of(expiry) > expired_until_ms() && !follows() && listener_) [[unlikely]]
+    if (deadline_of(expiry) > expired_until_ms() && (!follows() || is_guest_) && listener_)
+        [[unlikely]]
       listener_(deadline_of(expiry));
   }
   void on_expired(std::function<void(uint64_t)> listener) { listener_ = std::move(listener); }
@@ -91,7 +101,9 @@ class ExpiryClock {
   std::atomic<bool> follows_{false};
   std::atomic<bool> has_deadlines_{false};
   std::atomic<uint64_t> expired_until_ms_{0};
+  std::atomic<std::atomic<uint64_t>*> published_{nullptr};
   std::function<void(uint64_t)> listener_;
+  bool is_guest_ = false;
   std::atomic<SequenceNumber> rewound_sequence_{0};
   std::atomic<uint64_t> rewound_from_ms_{0};
   std::atomic<uint64_t> reported_ms_{0};  // 0: none yet

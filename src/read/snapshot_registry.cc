@@ -45,6 +45,7 @@ uint64_t SnapshotRegistry::oldest_clock_ms(uint64_t now_ns) const {
 void SnapshotRegistry::describe(uint64_t now_ns, Statistics* statistics) const {
   const std::lock_guard lock(mutex_);
   for (const Hold* hold = first_.next; hold != &first_; hold = hold->next) {
+    if (hold->readers != nullptr && *hold->readers == 0) continue;
     const uint64_t age_ms = now_ns > hold->taken_ns ? (now_ns - hold->taken_ns) / 1'000'000 : 0;
     ++statistics->open_snapshots;
     statistics->oldest_snapshot_age_ms = std::max(statistics->oldest_snapshot_age_ms, age_ms);

@@ -1,6 +1,7 @@
 // Which sequences somebody still reads at: snapshots, and transactions.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <mutex>
 #include <string>
@@ -27,6 +28,8 @@ class SnapshotRegistry {
     uint64_t ends_ns = UINT64_MAX;  // monotonic; from then on it holds nothing any more
     // Of a transaction: its owner's name, constant while it is held. Null for a snapshot.
     const std::string* owner = nullptr;
+    // Of a lease: its readers, without which it is no snapshot to the statistics.
+    const std::atomic<uint64_t>* readers = nullptr;
     Hold* previous = nullptr;
     Hold* next = nullptr;
   };

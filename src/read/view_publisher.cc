@@ -3,6 +3,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/mutants.h"
+
 namespace ashlar {
 
 ViewPublisher::ViewPublisher(std::function<void()> request_collection)
@@ -19,10 +21,37 @@ std::shared_ptr<Memtable> ViewPublisher::active_memtable() const {
 }
 
 void ViewPublisher::make_visible(SequenceNumber sequence) {
-  SequenceNumber seen = visible_.load(std::memory_order_relaxed);
+  const std::lock_guard lock(visible_mutex_);
+  SequenceNumber seen = visible_word().load(std::memory_order_relaxed);
   while (seen < sequence &&
-         !visible_.compare_exchange_weak(seen, sequence, std::memory_order_acq_rel)) {
+         !visible_word().compare_exchange_weak(seen, sequence, std::memory_order_acq_rel)) {
   }
+}
+
+void ViewPublisher::share(HugeBuffer memory) {
+  const Locked publishing(mutex_);
+  const std::lock_guard lock(visible_mutex_);
+  page_memory_ = std::move(memory);
+  SharedPage* const page = std::construct_at(reinterpret_cast<SharedPage*>(page_memory_.data()));
+  page->visible = visible();
+  visible_ = &page->visible;
+  page_ = page;
+}
+
+void ViewPublisher::outdate_leases() {
+  const Locked lock(mutex_);
+  raise_view_number();
+}
+
+void ViewPublisher::on_outdated_leases(std::function<void()> listener) {
+  const Locked lock(mutex_);
+  on_outdated_leases_ = std::move(listener);
+}
+
+void ViewPublisher::raise_view_number() {
+  if (shared_page() == nullptr) return;
+  ++shared_page()->view_number;
+  if (on_outdated_leases_) on_outdated_leases_();
 }
 
 std::shared_ptr<ReadView> ViewPublisher::new_view(const ReadView& like) {
@@ -39,13 +68,16 @@ void ViewPublisher::publish(std::shared_ptr<const ReadView> view) {
   table_bytes_.store(view->version->table_bytes(), std::memory_order_relaxed);
   view_.store(view.get(), std::memory_order_seq_cst);
   owner_ = std::move(view);
+  if (!ASHLAR_MUTANT("view-number-not-raised")) raise_view_number();
   // [EPOCH-1] Readers that still look at the old view keep it alive.
   if (free_old) retired_.retire(std::move(free_old));
 }
 
 void ViewPublisher::publish_first(std::shared_ptr<const Version> version,
-                                  std::shared_ptr<Memtable> active) {
+                                  std::shared_ptr<Memtable> active,
+                                  std::vector<std::shared_ptr<Memtable>> immutables) {
   auto view = new_view(ReadView());
+  view->immutables = std::move(immutables);
   view->version = std::move(version);
   view->active = std::move(active);
   view->replaced = std::make_shared<ReplacedImages>();

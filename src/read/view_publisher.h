@@ -12,9 +12,11 @@
 #include "base/epoch.h"
 #include "base/immediate.h"
 #include "base/mutex.h"
+#include "base/spin_mutex.h"
 #include "read/old_views.h"
 #include "read/range_sources.h"
 #include "read/read_view.h"
+#include "read/shared_page.h"
 
 namespace ashlar {
 
@@ -57,7 +59,7 @@ class ViewPublisher {
   uint64_t table_bytes() const { return table_bytes_.load(std::memory_order_relaxed); }
   SourcePool& source_pool() const { return source_pool_; }
 
-  SequenceNumber visible() const { return visible_.load(std::memory_order_acquire); }
+  SequenceNumber visible() const { return visible_word().load(std::memory_order_acquire); }
   // kBusy inside run_immediately() for a reader so far behind that one key may have a millisecond's
   // worth of newer versions in a memtable.
   Status check_age(SequenceNumber reader) const {
@@ -71,11 +73,23 @@ class ViewPublisher {
   // The same, but only if all earlier commits are visible. Under the commit lock: no other thread
   // has anything to make visible then, so a plain store is enough.
   void make_visible_if_next(SequenceNumber sequence) {
-    if (visible() == sequence - 1) visible_.store(sequence, std::memory_order_release);
+    if (visible() == sequence - 1) visible_word().store(sequence, std::memory_order_release);
   }
 
+  // Moves the visible sequence to a SharedPage in that memory. Once, under the commit lock.
+  void share(HugeBuffer memory);
+  // Null before that.
+  SharedPage* shared_page() const { return page_.load(std::memory_order_acquire); }
+  SharedRange shared_range() const { return page_memory_.shared_range(); }
+  // [LEASE-1] Each new view does this too.
+  void outdate_leases();
+  // `listener` is called after each rise of the view's number, with this object's lock. It must
+  // not throw, and may be empty.
+  void on_outdated_leases(std::function<void()> listener);
+
   // The next four publish a view, or throw std::bad_alloc and change nothing.
-  void publish_first(std::shared_ptr<const Version> version, std::shared_ptr<Memtable> active);
+  void publish_first(std::shared_ptr<const Version> version, std::shared_ptr<Memtable> active,
+                     std::vector<std::shared_ptr<Memtable>> immutables = {});
   // `keep_old`: the previous active memtable stays readable until it is flushed.
   void publish_memtable(std::shared_ptr<Memtable> active, bool keep_old);
   // [VIEW-1] `flushed`, the memtable that a flush wrote, leaves with the version that has its
@@ -99,19 +113,28 @@ class ViewPublisher {
   std::shared_ptr<ReadView> new_view(const ReadView& like);
   // Throws std::bad_alloc before it has done anything, or not at all.
   void publish(std::shared_ptr<const ReadView> view) ASHLAR_REQUIRES(mutex_);
+  void raise_view_number() ASHLAR_REQUIRES(mutex_);
+  std::atomic<SequenceNumber>& visible_word() const {
+    return *visible_.load(std::memory_order_acquire);
+  }
 
   const std::function<void()> request_collection_;
   OldViews old_views_;  // what others drop goes there, so that it outlives them
   mutable Mutex mutex_;
   std::shared_ptr<const ReadView> owner_ ASHLAR_GUARDED_BY(mutex_);
   RetireList retired_;
+  HugeBuffer page_memory_;
+  std::atomic<SharedPage*> page_{nullptr};
+  std::function<void()> on_outdated_leases_ ASHLAR_GUARDED_BY(mutex_);
 
   alignas(64) std::atomic<const ReadView*> view_{nullptr};
+  std::atomic<std::atomic<SequenceNumber>*> visible_{&private_visible_};
   std::atomic<std::size_t> immutable_count_{0};
   std::atomic<uint64_t> table_bytes_{0};
   mutable SourcePool source_pool_{view_};
   // Every commit writes it, so it has a cache line to itself.
-  alignas(64) std::atomic<SequenceNumber> visible_{0};
+  alignas(64) std::atomic<SequenceNumber> private_visible_{0};
+  SpinMutex visible_mutex_;  // keeps make_visible() from share()
 };
 
 }  // namespace ashlar

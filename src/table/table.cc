@@ -131,8 +131,7 @@ Result<std::shared_ptr<Table>> Table::open(Env& env, const std::string& path,
 
 Status Table::make_resident() {
   if (resident()) return {};
-  ASHLAR_TRY_ASSIGN(HugeBuffer image,
-                    HugeBuffer::allocate(image_bytes(), MemoryUse::kTable, budget_));
+  ASHLAR_TRY_ASSIGN(HugeBuffer image, HugeBuffer::allocate_image(image_bytes(), budget_));
   ASHLAR_TRY(file_->load_image(image.data()));
   file_->prepare_searches(image.data());
   filter_.prepare(image.data() + maplet_offset_);

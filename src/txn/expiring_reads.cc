@@ -1,6 +1,6 @@
 #include "txn/expiring_reads.h"
 
-#include "txn/prefetched_reads.h"
+#include "txn/read_set.h"
 
 namespace ashlar {
 namespace {
@@ -20,8 +20,6 @@ bool ExpiringReads::has_spare_room() const {
 
 void ExpiringReads::note_row(uint64_t scan, std::string_view key) {
   if (!wants_rows() || bytes_ >= kMaximumRowBytes) return;
-  if (prefetch_ != nullptr && prefetch_->withholds())
-    return prefetch_->withhold([this, scan, copy = std::string(key)] { note_row(scan, copy); });
   Scan& rows = scans_[scan];
   rows.keys.emplace_back(key);
   rows.bytes += sizeof(std::string) + key.size();
@@ -30,8 +28,6 @@ void ExpiringReads::note_row(uint64_t scan, std::string_view key) {
 }
 
 void ExpiringReads::set_whole(uint64_t scan, bool is_whole) {
-  if (prefetch_ != nullptr && prefetch_->withholds())
-    return prefetch_->withhold([this, scan, is_whole] { set_whole(scan, is_whole); });
   const auto found = scans_.find(scan);
   if (scan == kLimitedScan || found == scans_.end()) return;
   found->second.is_whole = is_whole;

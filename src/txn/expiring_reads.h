@@ -14,8 +14,6 @@
 
 namespace ashlar {
 
-class PrefetchedReads;
-
 // [TXN-6] A commit conflicts if a key has expired that was read by name, or that a partial scan has
 //         returned. A scan is partial until it has reached its end without a limit. Whole scans are
 //         exempt, since they could never commit among keys that expire steadily.
@@ -53,6 +51,8 @@ class ExpiringReads {
     if (is_enabled_ && indirect_depth_ == 0 && named_.note(expiry)) named_key_ = key;
   }
   bool has_named() const { return named_.exists(); }
+  uint64_t named_deadline_ms() const { return named_.deadline_ms(); }
+  std::string_view named_key() const { return named_key_; }
   // kConflict if one of those keys has expired.
   Status check_named(uint64_t now_ms) const;
 
@@ -67,7 +67,6 @@ class ExpiringReads {
   // Frees the number for another scan. The rows of a partial one still count.
   void close_scan(uint64_t scan);
   // See TransactionState.
-  void record_through(PrefetchedReads* prefetch) { prefetch_ = prefetch; }
   void stop_scans(const ScanStops& stops);
   std::vector<std::string_view> partial_rows() const;
   // Grows whenever partial_rows() may have changed.
@@ -81,7 +80,6 @@ class ExpiringReads {
   };
 
   const FirstExpiry* const seen_;
-  PrefetchedReads* prefetch_ = nullptr;
   bool is_enabled_ = false;
   int indirect_depth_ = 0;
   FirstExpiry named_;

@@ -7,7 +7,6 @@
 #include "base/mutants.h"
 #include "base/try.h"
 #include "env/read_ahead.h"
-#include "txn/prefetched_reads.h"
 #include "txn/write_set.h"
 
 namespace ashlar {
@@ -76,8 +75,6 @@ bool ReadSet::has_key(std::string_view key) const {
 void ReadSet::add_key(std::string_view key) {
   const Key sought{hash_key(key), key};
   if (contains(sought)) return;
-  if (prefetch_ != nullptr && prefetch_->withholds()) [[unlikely]]
-    return prefetch_->withhold([this, copy = std::string(key)] { add_key(copy); });
   if (key_bytes_ > key_limit_) [[unlikely]]
     return widen_to(key);
   if (keys_.empty()) keys_.reserve(kFewKeys / 2);
@@ -94,12 +91,7 @@ ReadRange* ReadSet::add_range(std::size_t bound_bytes) {
   key_bytes_ += bound_bytes;
   ReadRange* const range = ranges_.emplace_back(std::make_unique<ReadRange>()).get();
   range->filter = filter_;
-  return prefetch_ != nullptr ? prefetch_->stand_in_for(range) : range;
-}
-
-void ReadSet::record_when_used(std::function<void()> record) const {
-  prefetch_ != nullptr && prefetch_->withholds() ? prefetch_->withhold(std::move(record))
-                                                 : record();
+  return range;
 }
 
 void ReadSet::stop_scans(const ScanStops& stops) {

@@ -18,14 +18,22 @@
 
 namespace ashlar {
 
-class PrefetchedReads;
+struct TransactionRecord;
 class WriteSet;
 
 // [TXN-8] The reader of a filtered range has used only the entries that pass the filter. So a
 //         change there is no conflict if its key passes neither at the snapshot nor at the commit.
 class RangeFilter {
  public:
+  // What the layer that has made a filter needs to make it again in another process.
+  struct Form {
+    std::string text{};
+    std::vector<uint64_t> numbers{};
+    std::vector<std::string> places{};
+  };
+
   virtual ~RangeFilter() = default;
+  virtual Form form() const = 0;
   // Takes a user's key, and runs under the commit lock. True if in doubt.
   virtual bool may_pass(std::string_view key, std::string_view value) = 0;
 };
@@ -56,8 +64,6 @@ class ReadSet {
   // `bound_bytes`: of the cursor's bounds.
   ReadRange* add_range(std::size_t bound_bytes = 0);
   // See TransactionState.
-  void record_through(PrefetchedReads* prefetch) { prefetch_ = prefetch; }
-  void record_when_used(std::function<void()> record) const;
   void stop_scans(const ScanStops& stops);
   // For the ranges that are added from now on.
   void set_filter(std::shared_ptr<RangeFilter> filter) { filter_ = std::move(filter); }
@@ -71,6 +77,7 @@ class ReadSet {
   }
   // Where ranges have looked, each key in one of them only. Valid until a cursor moves.
   KeyRanges joined_ranges(bool includes_filtered = true) const;
+  void add_to(TransactionRecord* record) const;
 
   // Ok if nothing of it was changed by a commit later than `since`; else kConflict with a key.
   // It leaves out the filtered ranges, which need the newest values.
@@ -107,7 +114,6 @@ class ReadSet {
   std::unique_ptr<KeySet> many_keys_;    // the same, once they are many
   std::vector<std::unique_ptr<ReadRange>> ranges_;
   std::shared_ptr<RangeFilter> filter_;
-  PrefetchedReads* prefetch_ = nullptr;
   std::size_t key_bytes_ = 0;
   std::size_t key_limit_ = SIZE_MAX;
   ReadRange* further_user_keys_ = nullptr;

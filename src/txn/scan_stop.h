@@ -8,7 +8,8 @@
 
 namespace ashlar {
 
-// [TXN-10] The scan counts as partial, and as read only up to its last key.
+// [TXN-10] A read counts only once its reader has reached the row that it was made for. So the scan
+//          counts as partial, and as read only up to its last key.
 struct ScanStop {
   bool has_reached(std::string_view key) const {
     return last_key.empty() || (is_reverse ? key >= last_key : key <= last_key);

@@ -516,13 +516,18 @@ Status TransactionState::validate(const LatestState& latest) const {
                                                     : reads_.validate(latest, since);
 }
 
+Status TransactionState::find_at_snapshot(std::string_view key, FoundEntry* found) const {
+  return view_ != nullptr ? engine_.find_in(*view_, key, sequence(), found, hold_.clock_ms)
+                          : engine_.find(key, &*snapshot_, found, hold_.clock_ms);
+}
+
 bool TransactionState::passes_filter(RangeFilter& filter, const LatestState* latest,
                                      std::string_view key) const {
   if (is_system_key(key)) return true;
   const EpochGuard guard;
   FoundEntry found;
-  const Status sought = latest != nullptr ? latest->find(key, &found)
-                                          : engine_.find(key, &*snapshot_, &found, hold_.clock_ms);
+  const Status sought =
+      latest != nullptr ? latest->find(key, &found) : find_at_snapshot(key, &found);
   if (!sought.ok()) return !sought.is(StatusCode::kNotFound);
   return filter.may_pass(user_key(key), found.value);
 }
@@ -582,7 +587,7 @@ Result<std::vector<TransactionState::Extension>> TransactionState::find_extensio
     const EpochGuard guard;
     FoundEntry found;
     found.wants_value = false;
-    const Status sought = engine_.find(key, &*snapshot_, &found, hold_.clock_ms);
+    const Status sought = find_at_snapshot(key, &found);
     if (sought.is(StatusCode::kNotFound)) continue;
     ASHLAR_TRY(sought);
     const uint64_t old_deadline_ms = deadline_of(found.expires_at_ms);
@@ -599,6 +604,7 @@ Status TransactionState::validate_writes(const LatestState& latest, SequenceNumb
   for (const WriteSet::Write& write : writes_.journal()) {
     // Documents that have nothing else in common may both be the first with a trait of an index.
     if (is_index_key(write.key) && write.key[2] == '\0') continue;
+    if (write.key.starts_with(kReceiptPrefix)) continue;  // its slot has one write at a time
     ASHLAR_TRY(write.kind == EntryKind::kDeleteRange
                    ? check_range_unchanged(latest, write.key, write.value, since)
                    : check_unchanged(latest, write.key, hash_key(write.key), since));

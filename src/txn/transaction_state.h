@@ -17,8 +17,8 @@
 #include "db/write/commit_size.h"
 #include "txn/expiring_reads.h"
 #include "txn/first_expiry.h"
-#include "txn/prefetched_reads.h"
 #include "txn/read_set.h"
+#include "txn/transaction_record.h"
 #include "txn/write_companion.h"
 #include "txn/write_set.h"
 
@@ -80,15 +80,18 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   // As Engine::expiry_of(), but a KeyChange may call it.
   Result<uint64_t> expiry_of(std::chrono::milliseconds ttl) const;
 
-  // Until it is called with null, `prefetch` decides which reads are recorded.
-  void record_through(PrefetchedReads* prefetch) {
-    reads_.record_through(prefetch);
-    expiring_reads_.record_through(prefetch);
-  }
-  // Calls record() now, or once the reader of a prefetching cursor has come so far.
-  void record_when_used(std::function<void()> record) const {
-    reads_.record_when_used(std::move(record));
-  }
+  // The number of changes that the commit may make again.
+  std::size_t rebasable_changes() const { return rebasable_.size(); }
+
+  // For a transaction on a borrowed view, in place of commit(). Errors are those of settling its
+  // unique values.
+  Result<TransactionRecord> to_record();
+  // Makes a new transaction of the lender that one. `filters` and `changes` stand for those of the
+  // record, whose bytes must outlive this, as must `lent`. kConflict if the indexes have changed.
+  Status restore(const TransactionRecord& record, const LentView& lent,
+                 std::span<const std::shared_ptr<RangeFilter>> filters,
+                 std::span<const KeyChange> changes);
+
   // Takes back the reads of the rows that the readers of these scans have not reached.
   void stop_scans(const ScanStops& stops) {
     reads_.stop_scans(stops);
@@ -242,6 +245,8 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   Status validate_writes(const LatestState& latest, SequenceNumber since) const;
   bool depends_on_wrong_time() const;
   Status validate_expiry(bool is_backdated) const;
+  // For validation, under an EpochGuard.
+  Status find_at_snapshot(std::string_view key, FoundEntry* found) const;
   // [TXN-8] Whether the key passes the filter in `latest`, or at the snapshot if that is null. True
   // if that is unknown.
   bool passes_filter(RangeFilter& filter, const LatestState* latest, std::string_view key) const;
@@ -284,6 +289,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   std::optional<uint64_t> rules_;  // of the first write
   SnapshotRegistry::Hold hold_;
   std::optional<Snapshot> snapshot_;  // of what hold_ holds; empty once the transaction has ended
+  const ReadView* view_ = nullptr;    // after restore(); the current one may lack the snapshot
   WriteSet writes_;
   ReadSet reads_;
   FirstExpiry first_expiry_;

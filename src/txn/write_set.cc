@@ -50,6 +50,10 @@ void WriteSet::append(EntryKind kind, std::string_view key, std::string_view val
   record({kind, bytes_.keep(key), bytes_.keep(value), expires_at_ms});
 }
 
+void WriteSet::borrow(const Write& write) {
+  record(write);
+}
+
 void WriteSet::borrow_all(const WriteSet& other) {
   for (const Write& write : other.journal_) record(write);
 }

@@ -36,7 +36,7 @@ class WriteSet {
   void del_range(std::string_view from, std::string_view to);
   // Appends the writes of `other` without copying their bytes, so `other` must outlive this set.
   void borrow_all(const WriteSet& other);
-  void borrow(const Write& write) { record(write); }
+  void borrow(const Write& write);
 
   bool empty() const { return journal_.empty(); }
   std::size_t size() const { return journal_.size(); }

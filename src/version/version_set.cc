@@ -257,6 +257,34 @@ VersionEdit VersionSet::describe(const State& state) const {
   return whole;
 }
 
+VersionEdit VersionSet::describe_files(const Version& version) const {
+  VersionEdit edit;
+  edit.has_collection_format = has_collection_format();
+  for (const auto& run : version.runs) {
+    for (const auto& table : run->tables)
+      edit.added_tables.push_back({Tier::kRun, run->number, table->summary});
+  }
+  for (const auto& partition : version.partitions) {
+    edit.added_partitions.push_back({partition->number, partition->lower});
+    for (const auto& table : partition->fragments)
+      edit.added_tables.push_back({Tier::kFragment, partition->number, table->summary});
+    if (partition->bottom != nullptr)
+      edit.added_tables.push_back({Tier::kBottom, partition->number, partition->bottom->summary});
+  }
+  for (const auto& [number, file] : version.value_files)
+    edit.added_value_files.push_back(file->summary);
+  return edit;
+}
+
+Status VersionSet::adopt(const VersionEdit& files, const Opened& opened) {
+  State state;
+  ASHLAR_TRY(state.add(files));
+  ASHLAR_TRY_ASSIGN(auto version, build(state, opened));
+  set_current(std::move(version));
+  note(files);
+  return {};
+}
+
 VersionSet::Frozen VersionSet::freeze() const {
   const std::lock_guard apply_lock(apply_mutex_);
   return {current(), describe(state_)};

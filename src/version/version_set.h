@@ -93,6 +93,11 @@ class VersionSet {
   Status apply(VersionEdit edit, const Opened& opened,
                const std::function<void(std::shared_ptr<const Version>)>& publish);
 
+  // An edit that adds all files of a version, for the adopt() of another process.
+  VersionEdit describe_files(const Version& version) const;
+  // In place of create() and recover(), for files that another process keeps.
+  Status adopt(const VersionEdit& files, const Opened& opened);
+
   Result<std::shared_ptr<StoredTable>> open_table(const TableSummary& summary, HugeBuffer image);
   Result<std::shared_ptr<StoredValueFile>> open_value_file(const ValueFileSummary& summary,
                                                            HugeBuffer image);

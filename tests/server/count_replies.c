@@ -21,13 +21,12 @@ static int is_counted(int descriptor) {
                           ntohs(address.sin_port) == strtol(port, NULL, 10));
 }
 
-ssize_t recv(int descriptor, void* bytes, size_t size, int flags) {
-  const ssize_t got = ((__typeof__(&recv))dlsym(RTLD_NEXT, "recv"))(descriptor, bytes, size, flags);
+static ssize_t note_request(int descriptor, ssize_t got) {
   if (got > 0) __atomic_store_n(&was_asked[descriptor % kDescriptors], 1, __ATOMIC_SEQ_CST);
   return got;
 }
 
-ssize_t send(int descriptor, const void* bytes, size_t size, int flags) {
+static void count_reply(int descriptor) {
   const char* const path = getenv("ASHLAR_REPLIES");
   if (path != NULL &&
       __atomic_exchange_n(&was_asked[descriptor % kDescriptors], 0, __ATOMIC_SEQ_CST) &&
@@ -36,5 +35,24 @@ ssize_t send(int descriptor, const void* bytes, size_t size, int flags) {
     if (write(file, "r", 1) != 1) abort();
     close(file);
   }
-  return ((__typeof__(&send))dlsym(RTLD_NEXT, "send"))(descriptor, bytes, size, flags);
+}
+
+#define NEXT(function) ((__typeof__(&(function)))dlsym(RTLD_NEXT, #function))
+
+ssize_t recv(int descriptor, void* bytes, size_t size, int flags) {
+  return note_request(descriptor, NEXT(recv)(descriptor, bytes, size, flags));
+}
+
+ssize_t recvmsg(int descriptor, struct msghdr* message, int flags) {
+  return note_request(descriptor, NEXT(recvmsg)(descriptor, message, flags));
+}
+
+ssize_t send(int descriptor, const void* bytes, size_t size, int flags) {
+  count_reply(descriptor);
+  return NEXT(send)(descriptor, bytes, size, flags);
+}
+
+ssize_t sendmsg(int descriptor, const struct msghdr* message, int flags) {
+  count_reply(descriptor);
+  return NEXT(sendmsg)(descriptor, message, flags);
 }

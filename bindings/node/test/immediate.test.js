@@ -76,10 +76,13 @@ for (const [name, create] of Object.entries({
   });
 }
 
-test("a guest waits for one thread to get a page", { skip: MODE !== "guest" }, (t) => withDatabase(async (db) => {
+test("a guest reads at once when it has a lease", { skip: MODE !== "guest" }, (t) => withDatabase(async (db) => {
   await fill(db, 30);
-  assert.equal(await hopsOf(t, () => db.findOne("d:", { n: 3 })), 1);
-  assert.equal(await hopsOf(t, () => db.find("d:", {}, { limit: 20 }).all()), 1);
+  await db.transaction((tx) => tx.find("d:", { n: 3 }).all());
+  assert.equal(await hopsOf(t, () => db.get(keyOf(3))), 0);
+  assert.equal(await hopsOf(t, () => db.findOne("d:", { n: 3 })), 0);
+  assert.equal(await hopsOf(t, () => db.find("d:", {}, { limit: 20 }).all()), 0);
+  assert.equal(await hopsOf(t, () => db.transaction(async (tx) => tx.put("a", await tx.get(keyOf(1))))), 1);
 }, JSON_VALUES)());
 
 inDatabase("errors arrive as rejections", async (db) => {

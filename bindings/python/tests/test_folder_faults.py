@@ -36,10 +36,10 @@ def holder_of(folder):
 
 
 @contextlib.contextmanager
-def started(command, first_input=b""):
+def started(command, first_input=b"", env=None):
     """A process that has printed its first line. It is killed at the end."""
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                          bufsize=0) as process:
+                          bufsize=0, env=env) as process:
         try:
             process.stdin.write(first_input)
             assert process.stdout.readline()
@@ -210,26 +210,28 @@ def test_loops_outlast_a_holder_that_closes_and_keep_their_state(tmp_path):
                    lambda: guest.find("row:", "n > 9", sort="-n"),
                    lambda: guest.group("row:", by="group"), lambda: guest.snapshot().items()]
         expected = [list(each()) for each in openers]
-        loops, dropped = [each() for each in openers], guest.items()
+        loops = [each() for each in openers]
         starts = [list(itertools.islice(loop, 100)) for loop in loops]
         holder.clear()
         holder.close()
         guest["row:04000"] = "new"
         assert [start + list(loop) for start, loop in zip(starts, loops)] == expected
-        dropped.close()
-        assert not list(tmp_path.glob(".rows*"))
 
 
-@pytest.mark.parametrize("size", [0, 10, 5000, 300_000])
-def test_a_loop_fails_aloud_if_its_holder_died_while_saving_it(tmp_path, size):
-    with connect(tmp_path) as holder, connect(tmp_path) as guest:
-        holder.update(dict.fromkeys(ROWS, "v" * 100))
-        loop, seen = guest.items(), []
-        holder.close()
-        os.truncate(*tmp_path.glob(".rows*"), size)
-        with pytest.raises(ashlar.AbortedError):
-            seen.extend(key for key, _ in loop)
-        assert seen == list(ROWS)[:len(seen)]
+def test_a_loop_outlasts_a_holder_that_is_killed(tmp_path):
+    with started(python_command("""
+        import ashlar, sys
+        db = ashlar.connect(sys.argv[1])
+        print(flush=True)
+        input()
+    """, tmp_path)) as holder, connect(tmp_path) as guest:
+        guest.update(ROWS)
+        loop = guest.items()
+        holder.kill()
+        holder.wait()
+        guest.clear()
+        guest.compact()
+        assert dict(loop) == ROWS and len(guest) == 0
 
 
 def sum_of_rows(db):
@@ -382,24 +384,21 @@ def test_the_socket_keeps_the_groups_rights_where_chown_is_refused(tmp_path, sta
 
 
 @pytest.mark.skipif("ASHLAR_EARLIER_PYTHON" not in os.environ, reason="see scripts/released_tests")
-def test_processes_of_two_releases_share_a_folder(tmp_path):
-    command = python_command("""
-        import ashlar, concurrent.futures, os, sys
-        is_new = not ashlar.__file__.startswith(os.environ["ASHLAR_EARLIER_PYTHON"])
-        def count(_):
-            db.increment("plain")
-            db.transact(lambda transaction: transaction.increment("transacted"))
-        with concurrent.futures.ThreadPoolExecutor(3) as pool:
-            for _ in range(12):
-                with ashlar.connect(sys.argv[1], timeout=60) as db:
-                    list(pool.map(count, range(15)))
-        print(is_new)
-    """, tmp_path)
+def test_two_releases_refuse_to_share_a_folder(tmp_path):
     earlier = {**os.environ, "PYTHONPATH": os.environ["ASHLAR_EARLIER_PYTHON"]}
-    workers = [lambda: run(*command), lambda: run(*command, env=earlier)] * 3
-    assert in_threads(*workers) == ["True\n", "False\n"] * 3
-    with ashlar.open(tmp_path) as db:
-        assert db["plain"] == db["transacted"] == 6 * 12 * 15 and db.verify() == []
+    command = python_command("""
+        import ashlar, sys
+        try:
+            db = ashlar.connect(sys.argv[1])
+            print(db.increment("n"), flush=True)
+            input()
+        except ashlar.Error as error:
+            print(error)
+    """, tmp_path)
+    with started(command, env=earlier), pytest.raises(ashlar.UnsupportedError, match="0.6.0"):
+        connect(tmp_path)
+    with connect(tmp_path) as db:
+        assert "release" in run(*command, env=earlier) and db["n"] == 1
 
 
 @pytest.mark.skipif("ASHLAR_EARLIER_PYTHON" not in os.environ, reason="see scripts/released_tests")

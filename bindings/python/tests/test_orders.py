@@ -206,12 +206,13 @@ def has_engine(process):
     return False
 
 
-def test_kills_of_the_holder(terminals, tmp_path):
+def test_kills_of_holders_and_guests(terminals, tmp_path):
     begin(terminals, [folder := tmp_path / "db"])
-    for _ in range(5 * SCALE):
+    for kills in range(8 * SCALE):
         terminals.await_progress()
         [holder] = wait_until(lambda: list(filter(has_engine, terminals.running)))
-        terminals.kill(holder)
+        guest = next(each for each in terminals.running if each is not holder)
+        terminals.kill(guest if kills % 2 else holder)
         terminals.add(folder)
     terminals.finish_and_check(folder)
 

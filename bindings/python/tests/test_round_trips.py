@@ -43,6 +43,10 @@ def counted(remote):
     return run
 
 
+def on(*modes):
+    return pytest.mark.parametrize("remote", modes, indirect=True)
+
+
 def write_in_every_way(tx):
     tx.set("set", 1, ttl=9999)
     tx.patch(tx.add("added:", {"likes": 0}), LIKE)
@@ -56,6 +60,7 @@ def write_in_every_way(tx):
     tx.rollback_to("here")
 
 
+@on("server", "gateway")
 def test_writes_travel_with_the_commit(db, counted):
     def body(tx):
         assert counted(tx.get, "first") == (1, 1)
@@ -66,6 +71,7 @@ def test_writes_travel_with_the_commit(db, counted):
     assert list(db.values("added:")) == [{"likes": 1}] and 0 < db.ttl("set") <= 9999
 
 
+@on("server", "gateway")
 def test_writes_travel_with_the_next_read_which_sees_them(db, counted):
     def body(tx):
         tx.get("first")
@@ -75,12 +81,14 @@ def test_writes_travel_with_the_next_read_which_sees_them(db, counted):
     assert counted(db.transact, body) == ([None, 1, None], 3)
 
 
-def test_a_body_that_only_writes(remote, db, counted):
+@on("server", "gateway")
+def test_a_body_that_only_writes(db, counted):
     """If a server refused the begin, the writes behind it would commit one by one."""
-    assert counted(db.transact, write_in_every_way) == (None, 1 if remote.mode == "guest" else 2)
+    assert counted(db.transact, write_in_every_way) == (None, 2)
     assert counted(db.transact, lambda tx: None) == (None, 0)
 
 
+@on("server", "gateway")
 def test_the_queue_is_sent_when_it_is_full(db, counted):
     def body(tx):
         return sum(counted(tx.set, f"large:{n}", "x" * 100_000)[1] > 0 for n in range(35))
@@ -107,6 +115,7 @@ def test_a_queued_time_to_live_begins_with_its_write(db):
     lambda tx: [key for key, _ in tx.range("d:", "d:020")],
     lambda tx: [key for key, _ in tx.items("d:", reverse=True, limit=20)],
 ], ids=["get", "get_many", "find", "find_one", "range", "reverse"])
+@on("server", "gateway")
 def test_a_document_that_was_read_is_patched_without_a_trip(db, counted, read):
     def body(tx):
         keys = read(tx)
@@ -127,6 +136,7 @@ def test_a_loop_patches_its_rows_without_a_trip(db, counted, rows):
     assert db.count_where("d:", "likes = 1") == 50 and trips <= 3
 
 
+@on("server", "gateway")
 def test_a_patch_of_an_unread_document_takes_one_trip_and_has_its_error(db, counted):
     def body(tx):
         tx.get("first")
@@ -150,6 +160,7 @@ SCANS = {
 
 @pytest.mark.parametrize("scan", SCANS)
 @pytest.mark.parametrize("isolation", ["serializable", "snapshot"])
+@on("server", "gateway")
 def test_a_hundred_rows_take_at_most_two_trips(db, counted, scan, isolation):
     def body(tx):
         rows, trips = counted(lambda: list(SCANS[scan](tx)))
@@ -161,6 +172,41 @@ def test_a_hundred_rows_take_at_most_two_trips(db, counted, scan, isolation):
         body(tx)
 
 
+@on("guest")
+@pytest.mark.parametrize("scan", SCANS)
+def test_a_guest_reads_without_a_trip_and_commits_in_one(db, counted, scan):
+    def read(source):
+        return len(list(SCANS[scan](source))), source.get("first"), len(source.get_many(KEYS))
+
+    def body(tx):
+        assert read(tx) == (100, 1, 100)
+        tx.patch(KEYS[0], LIKE)
+        write_in_every_way(tx)
+
+    db.transact(read)  # takes a lease on the present view
+    assert counted(read, db) == counted(db.transact, read) == ((100, 1, 100), 0)
+    assert counted(db.transact, body) == (None, 1)
+    assert db.get_many([KEYS[0], "set", "first"]) == [{"n": 0, "likes": 1}, 1, None]
+
+
+@on("guest")
+def test_an_asyncio_guest_reads_without_a_trip_and_commits_in_one(remote, db):
+    async def body(tx):
+        async for key, _ in tx.items("d:", limit=50):
+            await tx.patch(key, LIKE)
+
+    async def main():
+        async with remote.call(ashlar.aio) as connected:
+            await connected.transact(lambda tx: tx.set("first", 1))
+            before = remote.round_trips()
+            await connected.transact(body)
+            assert (await connected.get(KEYS[0]))["likes"] == 1
+            return remote.round_trips() - before
+
+    assert asyncio.run(main()) == 1 and db.count_where("d:", "likes = 1") == 50
+
+
+@on("server", "gateway")
 def test_a_stopped_range_adds_no_trip(db, counted):
     def body(tx):
         tx.set("last", len(list(itertools.islice(tx.items("d:"), 30))))
@@ -168,6 +214,7 @@ def test_a_stopped_range_adds_no_trip(db, counted):
     assert counted(db.transact, body) == (None, 2) and db["last"] == 30
 
 
+@on("server", "gateway")
 def test_get_many_is_one_command_on_a_gateway(remote, db, counted):
     def calls():
         return {name: value.split(",")[0] for name, value in client.info("commandstats").items()
@@ -202,6 +249,7 @@ def test_a_lone_update_takes_one_trip(db, counted):
         assert counted(db.compare_and_set, "k", 4, desired) in [(False, 1), (False, 2)]
 
 
+@on("server", "gateway")
 def test_asyncio(remote, db):
     async def counted(call):
         before = remote.round_trips()
@@ -259,7 +307,7 @@ def test_an_asyncio_body_gets_the_error_of_a_queued_write_at_its_call(remote, db
     assert "d:large" not in db
 
 
-@pytest.mark.parametrize("remote", ["server", "gateway"], indirect=True)
+@on("server", "gateway")
 def test_a_user_who_may_not_run_the_new_commands_gets_the_same_results(remote, db):
     assert remote.client()("ACL", "SETUSER", "some", "on", ">pw", "~*", "+@all", "-ash.patch",
                            "-ash.mget", "-delifeq") == "OK"
@@ -271,7 +319,7 @@ def test_a_user_who_may_not_run_the_new_commands_gets_the_same_results(remote, d
             assert restricted.insert("k", 1) and restricted.compare_and_set("k", 1, MISSING)
 
 
-@pytest.mark.parametrize("remote", ["server", "gateway"], indirect=True)
+@on("server", "gateway")
 @pytest.mark.parametrize("reads_first", [False, True])
 def test_a_connection_that_is_cut_commits_all_queued_writes_or_none(remote, db, reads_first):
     """[QUEUE-1] It is cut after each number of bytes in turn, until the whole body has passed."""

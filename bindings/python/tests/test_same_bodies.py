@@ -1,12 +1,10 @@
 """Random bodies of transact() give the results, errors and data of a transaction begun by hand.
 
-ASHLAR_SEED is the first seed. For two releases, ASHLAR_HOLDER_PYTHON names the holder's package,
-and ASHLAR_SERVER the server.
+ASHLAR_SEED is the first seed. For two releases, ASHLAR_SERVER names the other one's server.
 """
 import contextlib
 import functools
 import itertools
-import os
 import random
 
 import pytest
@@ -138,11 +136,9 @@ def refill_if_sparse(databases, **options):
 
 @pytest.fixture(scope="module")
 def targets(tmp_path_factory):
-    holder = os.environ.get("ASHLAR_HOLDER_PYTHON")
     with contextlib.ExitStack() as stack:
         yield functools.cache(lambda mode, *_: stack.enter_context(Target(
-            tmp_path_factory.mktemp(mode), mode,
-            variables=holder and mode == "guest" and {"PYTHONPATH": holder})))
+            tmp_path_factory.mktemp(mode), mode)))
 
 
 @pytest.fixture(scope="module")

@@ -200,7 +200,8 @@ def test_control_c_ends_a_wait(tmp_path, start_server, kind):
             print(flush=True)
             input()
             loop.close()
-            for call in db.commit, lambda: db.get("k"), db.keys, lambda: ashlar.connect(db.target):
+            for call in (db.commit, lambda: db.get("k"), db.keys, db.indexes,
+                         lambda: ashlar.connect(db.target)):
                 try:
                     signal.setitimer(signal.ITIMER_REAL, 0.2)
                     call()
@@ -208,7 +209,8 @@ def test_control_c_ends_a_wait(tmp_path, start_server, kind):
                     print(db.in_transaction)
         """, target)))
         freeze(other)
-        assert waiter.communicate(b"\n", 30)[0] == b"False\n" * 4
+        waits = 5 if kind == "server" else 3  # a guest reads by itself
+        assert waiter.communicate(b"\n", 30)[0] == b"False\n" * waits
 
 
 def test_the_urls_of_redis_py(start_server):

@@ -158,22 +158,30 @@ void CompactionTriggers::check_expiry() {
 }
 
 void CompactionTriggers::note_scan(const UserCursor::Report& report) {
-  if (context_.options.read_only || health_.is_deferred() || health_.has_failed()) return;
-  // While a merge runs, nobody knows yet what it cost or what it leaves.
-  const bool awaited = counters_.merge_running.load(std::memory_order_relaxed) ||
-                       scheduler_.is_tidying() || scheduler_.tidying_awaits_flush();
   const uint64_t dead = report.dead + report.passed;
   const bool mostly_dead = dead >= kDeadEntriesBeforeTidying && dead >= 4 * report.shown;
   const uint64_t cost = report.switches + (mostly_dead ? kSwitchesPerDeadEntry * dead
                                                        : (dead - std::min(dead, report.shown)) /
                                                              kDeadEntriesPerSwitch);
+  const uint64_t further_runs = std::max<uint64_t>(report.runs, 1) - 1;
+  LeaseSlot* const slot = context_.hosting.lease_slot;
+  if (slot == nullptr) return note_scan_costs(cost, further_runs);
+  slot->scan_cost.fetch_add(cost, std::memory_order_relaxed);
+  slot->further_runs.fetch_add(further_runs, std::memory_order_relaxed);
+}
+
+void CompactionTriggers::note_scan_costs(uint64_t cost, uint64_t further_runs) {
+  if (context_.options.read_only || health_.is_deferred() || health_.has_failed()) return;
+  // While a merge runs, nobody knows yet what it cost or what it leaves.
+  const bool awaited = counters_.merge_running.load(std::memory_order_relaxed) ||
+                       scheduler_.is_tidying() || scheduler_.tidying_awaits_flush();
   if (cost > 0 && !awaited &&
       range_costs_.add(cost, counters_.flush_bytes.load(std::memory_order_relaxed),
                        counters_.merge_bytes_written.load(std::memory_order_relaxed),
                        views_.table_bytes())) {
     tidying_.schedule();
   }
-  if (report.runs > 1) note_runs_scanned(report.runs - 1);
+  if (further_runs > 0) note_runs_scanned(further_runs);
 }
 
 void CompactionTriggers::note_runs_scanned(uint64_t count) {

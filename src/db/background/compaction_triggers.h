@@ -46,6 +46,8 @@ class CompactionTriggers {
   void schedule_expiry_check();
   // For the ends of cursors: what they say may lead to merges.
   const UserCursor::ScanListener& scan_listener() const { return scan_listener_; }
+  // What that listener makes of its reports, here or in a process that has borrowed a view.
+  void note_scan_costs(uint64_t cost, uint64_t further_runs);
   // Range scans need not pay for the compactions so far.
   void forget_merges() { range_costs_.forget_merges(); }
 

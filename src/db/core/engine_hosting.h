@@ -7,6 +7,7 @@ namespace ashlar {
 
 class Env;
 class SnapshotRegistry;
+struct LeaseSlot;
 struct SharedThreads;
 
 struct EngineHosting {
@@ -26,6 +27,8 @@ struct EngineHosting {
   std::shared_ptr<SnapshotRegistry> snapshots{};
   // Options::env of a database in memory, which must live as long as the engine. Otherwise null.
   std::shared_ptr<Env> memory_env{};
+  // Of an engine that reads another process's view; see Engine::borrow(). Otherwise null.
+  LeaseSlot* lease_slot = nullptr;
 };
 
 }  // namespace ashlar

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "base/system_pages.h"
 #include "db/memory/memory_manager.h"
 #include "env/thread_pool.h"
 
@@ -84,6 +85,7 @@ void MemoryManager::load_images() {
   // A system's cache that can't hold all has better use for its room than for what was read just
   // once; but a process that writes there may be reading it.
   const bool uncaches = !context_.options.read_only && !policy_.fits_system_cache();
+  const uint64_t missing = version->missing_images().of_all();
   load_outlines(*version, uncaches);
   load_images_of(version->all_tables(), uncaches);
   if (policy_.may_keep_image(version->missing_images().of_values)) {
@@ -96,6 +98,8 @@ void MemoryManager::load_images() {
   awaits_images_.store(false);
   memory_at_loading_ = used_by_tables_and_memtables(pools_.budget);
   update_cache_capacity();
+  if (pools_.budget.shared_memory() != nullptr)
+    share_images(version->missing_images().of_all() != missing);
   if (counters_.nobody_writes()) use_huge_pages();
   hooks_.images_loaded();
 }
@@ -152,6 +156,22 @@ void MemoryManager::release_excess_images() {
   for (const auto& read_ahead : read_aheads) read_ahead();
 }
 
+// Until an image has moved, other processes read its file.
+void MemoryManager::share_images(bool has_loaded) {
+  if (has_loaded) views_.outdate_leases();
+  const auto share = [&](const auto& file) {
+    FileImage& image = file->reader->image();
+    if (!image.is_private() || context_.stopping.load()) return;
+    auto copy = image.copy(&pools_.budget);
+    if (!copy.ok() || *copy == nullptr || !(*copy)->is_shared()) return;
+    views_.change_image([&] { return image.replace(std::move(copy).value()); });
+    collect_retired();
+  };
+  const auto version = versions_.current();
+  for (const auto& table : version->all_tables()) share(table);
+  for (const auto& [number, file] : version->value_files) share(file);
+}
+
 // For what flushes left in small pages and no merge has replaced, and for the memory of memtables.
 // Ends as soon as somebody writes. Merges come first, and the last one calls for this again: beside
 // it they would lack a processor, and the pages of their inputs, which this lane gives back.
@@ -162,12 +182,18 @@ void MemoryManager::use_huge_pages() {
     return counters_.commits.load() == commits && !counters_.merge_running.load() &&
            !context_.stopping.load();
   };
-  pools_.memtable_memory.use_huge_pages(go_on);
+  const bool is_shared = pools_.budget.shared_memory() != nullptr;
+  if (!is_shared) pools_.memtable_memory.use_huge_pages(go_on);
   const auto use_huge_pages = [&](const auto& file) {
     FileImage& image = file->reader->image();
+    if (is_shared) {  // guests read it where it is
+      if (const auto buffer = image.pin(); buffer != nullptr && go_on())
+        collapse_pages(buffer->data(), buffer->size());
+      return;
+    }
     if (!image.in_small_pages() || !policy_.may_keep_image(file->reader->image_bytes()) || !go_on())
       return;
-    auto copy = image.copy_in_huge_pages(&pools_.budget);
+    auto copy = image.copy(&pools_.budget);
     if (!copy.ok() || *copy == nullptr) return;  // without memory, small pages will do
     views_.change_image([&] { return image.replace(std::move(copy).value()); });
     collect_retired();

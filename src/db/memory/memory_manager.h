@@ -65,6 +65,7 @@ class MemoryManager {
   void load_images_into_freed_room();
   void load_outlines(const Version& version, bool uncaches);
   void release_excess_images();
+  void share_images(bool has_loaded);
   void use_huge_pages();
 
   const EngineContext& context_;

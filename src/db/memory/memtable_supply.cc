@@ -82,7 +82,7 @@ Result<std::shared_ptr<Memtable>> MemtableSupply::take(std::size_t least_bytes,
     const Locked lock(mutex_);
     fresh = std::exchange(next_memtable_, nullptr);
   }
-  if (fresh != nullptr) {
+  if (fresh != nullptr && (fresh->is_shared() || pools_.budget.shared_memory() == nullptr)) {
     fresh->begin_log_at(log_position);
     return fresh;
   }

@@ -1,7 +1,8 @@
 // The path of a commit: throttle, WAL, memtable, visibility.
 //
 // commit_pipeline.cc has that path. memtable_rotation.cc decides when the active memtable is
-// replaced, and replays the WAL into it at opening.
+// replaced, and replays the WAL into it at opening. commit_sharing.cc shows both to other
+// processes.
 #pragma once
 
 #include <atomic>
@@ -128,6 +129,17 @@ class CommitPipeline {
   // Whether the flush wrote fully compacted tables, and whether it left values in WAL segments.
   void note_flush(bool settled, bool shared_segments);
 
+  // --- Other processes ---
+  // See ViewPublisher::share().
+  void share_sequence(HugeBuffer page);
+  // Replaces the active memtable with a shared copy, unless it is shared. kOutOfMemory.
+  Status share_memtable();
+  // In place of begin(), for the memtables of another process, newest first.
+  void begin_following(std::shared_ptr<const Version> version,
+                       std::vector<std::shared_ptr<Memtable>> memtables);
+  // Makes a sequence visible that is so in that process, and that those memtables have.
+  void follow(SequenceNumber visible);
+
   // --- Opening ---
   // Publishes the first view, with an empty memtable.
   Status begin(const VersionSet& versions);
@@ -214,6 +226,7 @@ class CommitPipeline {
   BucketHint active_buckets_;                                   // of active_; for anybody
   SequenceNumber last_sequence_ ASHLAR_GUARDED_BY(mutex_) = 0;  // assigned
   uint64_t huge_value_bytes_ ASHLAR_GUARDED_BY(mutex_) = 0;     // that active_ points to
+  std::size_t followed_end_ ASHLAR_GUARDED_BY(mutex_) = 8;      // of active_, in follow()
   mutable EmptyStretches empty_stretches_;
   std::atomic<uint64_t> write_rules_{0};      // changes under mutex_
   std::atomic<uint64_t> memtables_begun_{0};  // the same

@@ -106,6 +106,14 @@ void HugeValues::note_in_memtable(const Memtable* memtable, uint64_t file_number
   unflushed_value_files_[memtable].insert(file_number);
 }
 
+void HugeValues::note_copied(const Memtable* memtable, const Memtable* copy) {
+  const Locked lock(mutex_);
+  auto files = unflushed_value_files_.extract(memtable);
+  if (files.empty()) return;
+  files.key() = copy;
+  unflushed_value_files_.insert(std::move(files));
+}
+
 void HugeValues::note_flushed(const Memtable* memtable) {
   const Locked lock(mutex_);
   unflushed_value_files_.erase(memtable);

@@ -49,6 +49,7 @@ class HugeValues {
   void abandon(Commit* commit) noexcept;
 
   void note_in_memtable(const Memtable* memtable, uint64_t file_number);
+  void note_copied(const Memtable* memtable, const Memtable* copy);
   void note_flushed(const Memtable* memtable);
 
   // Staged, or pointed to by a memtable.

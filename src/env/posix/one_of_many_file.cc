@@ -102,7 +102,7 @@ class OneOfManyFile final : public File, private DescriptorPlace {
   void release_descriptor() const override {
     // Closing changes no result of a read.
     auto& self = const_cast<OneOfManyFile&>(*this);
-    if (self.close_if_unused()) self.leave();
+    if (self.close()) self.leave();
   }
   const std::string& path() const override { return path_; }
 

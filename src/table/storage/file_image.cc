@@ -26,17 +26,21 @@ std::shared_ptr<const HugeBuffer> FileImage::release() {
   return std::exchange(owner_, nullptr);
 }
 
+bool FileImage::is_private() const {
+  const std::lock_guard lock(mutex_);
+  return owner_ != nullptr && !owner_->is_shared();
+}
+
 bool FileImage::in_small_pages() const {
   const std::lock_guard lock(mutex_);
   return owner_ != nullptr && owner_->pages() == PageSize::kSmall;
 }
 
-Result<std::shared_ptr<const HugeBuffer>> FileImage::copy_in_huge_pages(
-    MemoryBudget* budget) const {
+Result<std::shared_ptr<const HugeBuffer>> FileImage::copy(MemoryBudget* budget) const {
   const std::shared_ptr<const HugeBuffer> image = pin();
   if (image == nullptr) return std::shared_ptr<const HugeBuffer>();
-  ASHLAR_TRY_ASSIGN(HugeBuffer copy,
-                    HugeBuffer::allocate(image->size(), MemoryUse::kTable, budget));
+  ASHLAR_TRY_ASSIGN(HugeBuffer copy, HugeBuffer::allocate_image(image->size(), budget));
+  if (copy.is_shared()) copy.take_pages(0, copy.size());
   std::memcpy(copy.data(), image->data(), image->size());
   return std::make_shared<const HugeBuffer>(std::move(copy));
 }

@@ -26,9 +26,11 @@ class FileImage {
   // RetireList: readers under an EpochGuard may still be looking at the image.
   std::shared_ptr<const HugeBuffer> release();
   bool in_small_pages() const;
-  // The same bytes in huge pages; null if there is no image. Milliseconds for each MiB.
-  // kOutOfMemory.
-  Result<std::shared_ptr<const HugeBuffer>> copy_in_huge_pages(MemoryBudget* budget) const;
+  // Whether there is one that other processes cannot map.
+  bool is_private() const;
+  // The same bytes in huge pages, or in the budget's shared memory; null if there is no image.
+  // Milliseconds for each MiB. kOutOfMemory.
+  Result<std::shared_ptr<const HugeBuffer>> copy(MemoryBudget* budget) const;
   // Puts the copy in the image's place, and returns what was there, as release() does; null, and
   // nothing is changed, if there is none any more. Never throws.
   std::shared_ptr<const HugeBuffer> replace(std::shared_ptr<const HugeBuffer> copy);

@@ -50,17 +50,17 @@ TEST_F(FileImageTest, StaysWithThoseWhoPinnedIt) {
 
 TEST_F(FileImageTest, IsReplacedByItsCopyInHugePages) {
   EXPECT_FALSE(image_.in_small_pages());
-  EXPECT_EQ(image_.copy_in_huge_pages(&budget_).value(), nullptr);
+  EXPECT_EQ(image_.copy(&budget_).value(), nullptr);
   image_.adopt(filled_buffer(PageSize::kSmall));
   EXPECT_TRUE(image_.in_small_pages());
   const char* const before = image_.data();
-  const auto old = image_.replace(image_.copy_in_huge_pages(&budget_).value());
+  const auto old = image_.replace(image_.copy(&budget_).value());
   ASSERT_NE(old, nullptr);
   EXPECT_EQ(old->data(), before);
   EXPECT_NE(image_.data(), before);
   EXPECT_TRUE(std::all_of(image_.data(), image_.data() + kBytes, [](char c) { return c == 'x'; }));
   EXPECT_FALSE(image_.in_small_pages());
-  const auto copy = image_.copy_in_huge_pages(&budget_).value();
+  const auto copy = image_.copy(&budget_).value();
   image_.release();
   EXPECT_EQ(image_.replace(copy), nullptr) << "what was released stays so";
   EXPECT_EQ(image_.data(), nullptr);
@@ -78,7 +78,7 @@ TEST_F(FileImageTest, ReadersGoOnWhileItIsReplaced) {
       for (std::size_t at = 0; at < kBytes; at += 4096) wrong += data[at] != 'x';
     }
   });
-  auto old = image_.replace(image_.copy_in_huge_pages(&budget_).value());
+  auto old = image_.replace(image_.copy(&budget_).value());
   retired.reserve();
   retired.retire([image = std::move(old)]() mutable { image.reset(); });
   while (retired.collect() > 0) std::this_thread::yield();

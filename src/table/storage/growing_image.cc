@@ -12,8 +12,7 @@ namespace ashlar {
 Result<GrowingImage> GrowingImage::create(std::size_t expected_bytes, PageSize pages,
                                           MemoryBudget* budget) {
   GrowingImage image;
-  ASHLAR_TRY_ASSIGN(image.buffer_,
-                    HugeBuffer::allocate(expected_bytes, MemoryUse::kTable, budget, pages));
+  ASHLAR_TRY_ASSIGN(image.buffer_, HugeBuffer::allocate_image(expected_bytes, budget, pages));
   image.size_ = kPageBytes;
   return image;
 }

@@ -356,8 +356,7 @@ std::unique_ptr<ValueRecordIterator> ValueFile::new_iterator() const {
 
 Status ValueFile::make_resident() {
   if (resident()) return {};
-  ASHLAR_TRY_ASSIGN(HugeBuffer image,
-                    HugeBuffer::allocate(image_bytes(), MemoryUse::kTable, budget_));
+  ASHLAR_TRY_ASSIGN(HugeBuffer image, HugeBuffer::allocate_image(image_bytes(), budget_));
   const std::string_view bytes(image.data(), image_bytes());
   ASHLAR_TRY(stored_->read_all(image.data()));
   ASHLAR_TRY(is_segment() ? check_segment(bytes, summary_, path())

@@ -146,7 +146,7 @@ TEST_F(ValueFileTest, BuilderKeepsTheImageThatTheFileHolds) {
   ASSERT_TRUE(file->resident());
   expect_values(*file, values);
   const std::string_view view = file->view(values[9].pointer, values[9].key).value();
-  const auto old = file->image().replace(file->image().copy_in_huge_pages(&budget).value());
+  const auto old = file->image().replace(file->image().copy(&budget).value());
   ASSERT_NE(old, nullptr);
   EXPECT_EQ(view, values[9].value) << "what was given out lies in the old image";
   EXPECT_FALSE(file->image().in_small_pages());
@@ -174,7 +174,7 @@ TEST_F(ValueFileTest, ReadersNeedNoGuardWhileTheImageMoves) {
     });
     RetireList retired;
     retired.reserve();
-    auto old = file->image().replace(file->image().copy_in_huge_pages(&budget).value());
+    auto old = file->image().replace(file->image().copy(&budget).value());
     retired.retire([image = std::move(old)]() mutable { image.reset(); });
     while (retired.collect() > 0) std::this_thread::yield();
     stop.store(true);
