@@ -1,5 +1,8 @@
 // Documents, indexes and queries: Ashlar beside SQLite, in one run, repetition by repetition, each
-// answer compared. See the section on docbench in ../README.md.
+// answer compared. The documents have about 300 bytes and ascending keys, and are indexed by name,
+// by city and age, and by score. Ashlar parses the filter for every query. SQLite has prepared
+// statements, JSON text, indexes on expressions, WAL mode and mmap; synchronous=OFF stands for
+// kProcess, and FULL for kDisk.
 //
 //   docbench [--n 100000] [--reps 3] [--cache-mb 1024] [--folder /tmp/docbench] [--rowid]
 //            [--only ashlar|sqlite] [--question NAME] [--no-load]
