@@ -31,6 +31,7 @@ struct Board {
   std::atomic<int> churns_done{0};
   std::atomic<int64_t> checks{0};
   std::atomic<int> failures{0};
+  std::atomic<bool> lacks_ptrace{false};
 };
 
 std::string key_of(int row) {
@@ -138,7 +139,8 @@ class LeaseFaults : public testing::Test {
   std::unique_ptr<ChildProcess> start_traced_guest(Read how) const {
     return std::make_unique<ChildProcess>([this, how] {
       const auto db = connect();
-      if (::ptrace(PTRACE_TRACEME, 0, nullptr, nullptr) != 0) return true;
+      board.lacks_ptrace = ::ptrace(PTRACE_TRACEME, 0, nullptr, nullptr) != 0;
+      if (board.lacks_ptrace) return true;
       while (true) {
         static_cast<void>(db->snapshot());
         check(read(*db, how));
@@ -171,7 +173,7 @@ class LeaseFaults : public testing::Test {
       const bool is_new = guest == nullptr;
       if (is_new) guest = start_traced_guest(how);
       const int stop = is_new ? wait_for(*guest) : resume(*guest, PTRACE_CONT);
-      if (is_new && stop == 0 && board.checks == 0) GTEST_SKIP() << "needs ptrace";
+      if (board.lacks_ptrace) GTEST_SKIP() << "needs ptrace";
       ASSERT_EQ(stop, SIGUSR1);
       if (renews) churn();
       int left = steps;

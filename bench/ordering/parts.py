@@ -70,7 +70,8 @@ def measure_round_trips(sides: list[Side], plan: Plan) -> None:
         if side.servers:
             counts = [[count for run in runs for count in run.round_trips[kind]] for kind in MIX]
             mix = list(itertools.chain(*counts))
-            if not any(mix):
+            # A guest's read-only transactions take no trip.
+            if not (any(mix) if side.name == "guest" else all(mix)):
                 raise Failure(f"round_trips.c does not see the system calls of {side.name}")
             rows.append([side.name, *(f"{mean(each):.1f}" for each in [mix, *counts])])
     print_table(titled("Round trips for each transaction", sides), ["", "the mix", *MIX], rows)
