@@ -6,7 +6,7 @@
 namespace kvb {
 
 // `NAME` or `NAME:THREADS`. The functions that take one measure it and report it by that name;
-// bench/README.md says what each does.
+// `kvbench run --help` says what each does.
 struct Step {
   std::string name;
   int threads = 1;
