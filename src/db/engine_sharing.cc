@@ -27,12 +27,9 @@ Result<std::unique_ptr<LentView>> Engine::lend_view(const std::atomic<uint64_t>*
   ASHLAR_TRY(commits_.share_memtable());
   description->number = views_.shared_page()->view_number;  // [LEASE-1] before the view
   description->page = views_.shared_range();
-  auto lent = std::make_unique<LentView>(snapshots_.registry());
-  lent->hold.readers = readers;
-  // Its readers stay on the view, so it need not hold back the removal of expired entries.
-  snapshots_.registry().take(
-      &lent->hold, context_.env.monotonic_ns(), [] { return UINT64_MAX; },
-      [this] { return views_.visible(); });
+  auto lent =
+      std::make_unique<LentView>(snapshots_.registry(), readers, context_.env.monotonic_ns(),
+                                 [this] { return views_.visible(); });
   lent->view = views_.current();
   std::vector<std::shared_ptr<Memtable>> memtables = lent->view->immutables;
   memtables.insert(memtables.begin(), lent->view->active);

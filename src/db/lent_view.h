@@ -1,6 +1,7 @@
 // A view of the engine, as it is lent to another process.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -32,10 +33,14 @@ struct ViewDescription {
 // Ownership: the engine must outlive it.
 class LentView {
  public:
-  explicit LentView(SnapshotRegistry& registry) : registry_(registry) {}
-  ~LentView() {
-    if (hold.next != nullptr) registry_.release(&hold);
+  // Holds the sequence that `newest()` returns. Its readers stay on the view, so it need not hold
+  // back the removal of expired entries.
+  LentView(SnapshotRegistry& registry, const std::atomic<uint64_t>* readers, uint64_t now_ns,
+           const auto& newest)
+      : hold{.readers = readers}, registry_(registry) {
+    registry.take(&hold, now_ns, [] { return UINT64_MAX; }, newest);
   }
+  ~LentView() { registry_.release(&hold); }
   LentView(const LentView&) = delete;
   LentView& operator=(const LentView&) = delete;
 
