@@ -22,6 +22,7 @@ from replicas import ask, copies, expect_equal, info, repeating, wait_for_link
 from servers import wait_until
 from test_cluster_histories import Nemesis, make_faulty_cluster
 from test_gateway_histories import check_nodes, index_documents, run_history
+from timed_events import TimedEvents
 from transaction_load import TransactionLoad, find_anomaly
 from upgrades import (BASELINE, NEWEST, check_filled, cluster_on_stored_ports, expect_refusal, fill,
                       format_of, unpack)
@@ -190,6 +191,27 @@ def test_gateways_upgrade_node_by_node(tmp_path, old, new):
         print(len(load.history), "transactions")
         assert find_anomaly(load.history, tmp_path / "history.txt") == ""
         assert {error.split()[0] for error in load.errors} <= PASSING_ERRORS
+        cluster.check_replicas()
+
+
+def test_a_cluster_upgrades_with_indexes_on_times_in_mixed_forms(tmp_path, old, new):
+    cluster = FaultyCluster(tmp_path, shards=3, gateway=True)
+    first, second, third = cluster.nodes
+    first.program = second.program = third.program = old
+    with cluster:
+        ports = [node.gateway_port for node in cluster.nodes]
+        events = TimedEvents(ports)
+        with repeating(events):
+            for step in [(first, new), (second, new, True), (third, new), (second, old),
+                         (second, new, True)]:
+                restart(*step)
+                cluster.settle()
+                events.await_writes()
+                for port in ports:
+                    events.check_either_order(port)
+            for port in ports:
+                events.check_instants(port)
+            events.check_uniqueness(ports[0])
         cluster.check_replicas()
 
 
@@ -374,6 +396,28 @@ def test_a_pair_upgrades_and_goes_back(start_server, monkeypatch, old, new):
         assert list(map(int, ask(server, "LRANGE", "numbers", 0, -1))) == appender.acknowledged
 
 
+def test_a_pair_upgrades_with_indexes_on_times_in_mixed_forms(start_server, monkeypatch, old, new):
+    monkeypatch.setenv("ASHLAR_SERVER", old)
+    servers = primary, replica = start_server(), start_server()
+    follow(replica, primary)
+    events = TimedEvents([server.port for server in servers])
+    with repeating(events):
+        for step in [new], [new, True], [old, True], [old], [new, True], [new]:
+            restart(replica, *step)
+            wait_for_link(replica)
+            events.await_writes()
+            events.check_either_order(replica.port)
+            fail_over(primary, replica)
+            primary, replica = replica, primary
+            events.await_writes()
+            for server in servers:
+                events.check_either_order(server.port)
+        for server in servers:
+            events.check_instants(server.port)
+        events.check_uniqueness(primary.port)
+    expect_equal(primary, replica)
+
+
 # Prints its release, and then the number of each commit, until its input ends.
 FOLDER_WORKER = """
 import ashlar, itertools, select, sys
@@ -394,8 +438,8 @@ with ashlar.connect(folder, timeout=60) as db:
 """
 
 
-def test_the_processes_of_a_shared_folder_upgrade_one_by_one(tmp_path, request, start_server,
-                                                             old, new):
+def test_the_processes_of_a_shared_folder_upgrade_together(tmp_path, request, start_server,
+                                                           old, new):
     workers = []
 
     def output_of(number):
@@ -408,7 +452,7 @@ def test_the_processes_of_a_shared_folder_upgrade_one_by_one(tmp_path, request, 
                 [sys.executable, "-c", FOLDER_WORKER, tmp_path / "db", str(len(workers))],
                 stdin=subprocess.PIPE, stdout=output, env={**os.environ, "PYTHONPATH": package}))
         request.addfinalizer(workers[-1].kill)
-        for number in range(len(workers))[-3:]:
+        for number in range((len(workers) - 1) // 3 * 3, len(workers)):
             goal = len(output_of(number)) + 200
             wait_until(lambda: len(output_of(number)) > goal, 60)
 
@@ -419,12 +463,11 @@ def test_the_processes_of_a_shared_folder_upgrade_one_by_one(tmp_path, request, 
         assert workers[number].returncode == (-9 if number % 2 else 0)
 
     # Three run at a time: all are upgraded, go back, and are upgraded again.
-    for number, program in enumerate(([old] * 3 + [new] * 3) * 2):
-        if number >= 3:
-            stop_worker(number - 3)
-        start_worker(program)
-    for number in range(len(workers))[-3:]:
-        stop_worker(number)
+    for program in old, new, old, new:
+        for _ in range(3):
+            start_worker(program)
+        for number in range(len(workers))[-3:]:
+            stop_worker(number)
     assert output_of(0)[0] != output_of(3)[0]
     client = start_server("--dir", tmp_path / "db").connect()
     for number in range(len(workers)):
