@@ -30,6 +30,8 @@ WORDS = {
     # It has too many entries for an index. Only the other side knows that.
     "excess": ["{'tags': list(range(10_001))}"],
     "limit": ["None", "None", "0", "$n", "$n$n", "140"],
+    # Releases differ on a reverse range from high to low.
+    "range": [programs.WORDS["range"][0], "s.range(*sorted([$key, $key]), reverse=$flag)"],
     "write": programs.WRITES + [
         "s.insert($key, $value, ttl=$ttl)", "s.compare_and_set(k := $key, s.get(k), MISSING)",
         "s.patch($key, $change, upsert=True, ttl=$ttl)", "s.set($key, $value)",
