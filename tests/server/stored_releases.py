@@ -29,7 +29,7 @@ from stored_content import (COLLECTIONS, EARLIER, INDEXED_FIELDS, INDEXES, LATER
 from upgrades import STORED_PORTS, cluster_on_stored_ports
 
 ARCHIVES = pathlib.Path(__file__).resolve().parents[1] / "format" / "releases"
-RELEASES = [(0, 1, 0), (0, 2, 0), (0, 3, 0), (0, 4, 0), (0, 5, 0), (0, 6, 0)]
+RELEASES = [(0, 1, 0), (0, 2, 0), (0, 3, 0), (0, 4, 0), (0, 5, 0), (0, 6, 0), (0, 7, 0)]
 
 CLI_QUERIES = ["", "order by age desc", "order by city", "where age in (1, 2) order by age"]
 SERVER_QUERIES = [["ASH.PREFIX", "person:"], ["ASH.RANGE", "number:", "person;", "REV"],
