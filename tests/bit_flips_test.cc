@@ -250,9 +250,9 @@ void look_at_flip(FlippedDatabase& database, const std::string& file, const Live
   ASSERT_NE(answer.reports, "");
 }
 
-// Every bit of a file; of a page that the log never used, one.
+// Every bit of a file; of a blank page of the log or its ballast, one.
 std::vector<uint64_t> bits_of(const std::string& file, std::string_view bytes) {
-  const bool log = file.ends_with(".log") || file == kRing;
+  const bool log = file.ends_with(".log") || file == kRing || file.ends_with("/log.ballast");
   std::vector<uint64_t> bits;
   for (uint64_t page = 0; page < bytes.size(); page += kLogBlockBytes) {
     const std::string_view in_page = bytes.substr(page, kLogBlockBytes);
