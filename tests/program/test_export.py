@@ -187,6 +187,16 @@ def test_every_value_survives_a_table(ashlar, name):
     assert stored(ashlar, "copy") == {key: {"key": key, **row} for key, row in values.items()}
 
 
+@pytest.mark.parametrize("name", ["out.csv", "out.tsv"])
+@pytest.mark.parametrize("field", ['size 5"', 'the "diagonal" of the screen, in inches', "a\nb",
+                                   "a\r\nb", "a\rb", "a,b", "a\tb"])
+def test_the_name_of_a_field_survives_a_table(ashlar, name, field):
+    fill(ashlar, {"a": {field: 1, "n": 2}})
+    ashlar("export", name)
+    ashlar.run("copy", "import", name)
+    assert stored(ashlar, "copy") == {"a": {"key": "a", field: 1, "n": 2}}
+
+
 def test_a_query_guards_formulas_and_quotes_padded_cells(ashlar):
     fill(ashlar, {"a": {"t": "=1; 2 "}})
     assert ashlar("find", "a", "--format", "csv").out == "key,t\r\na,\"'=1; 2 \"\r\n"

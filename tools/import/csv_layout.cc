@@ -434,8 +434,9 @@ CsvLayout find_typed_layout(std::string_view text) {
                       .key_columns = {},
                       .is_export = true,
                       .is_typed = true};
+  CsvParser parser(layout.delimiter, /*reads_quotes=*/true, /*keeps_returns=*/true);
   CsvRow row;
-  CsvParser(layout.delimiter, true).parse(text, true, &row);
+  parser.parse(text, true, &row);
   // Other programs quote all names, or only those that need it.
   if (std::ranges::contains(row.is_quoted, false) && is_utf8(row.text))
     layout.header.assign(row.cells.begin(), row.cells.end());
