@@ -22,6 +22,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr uint64_t kMiB = 1 << 20;
+// With an index, more would exceed the commit limit of a database in memory.
+constexpr std::size_t kKeysOfOneCommit = 15'000;
 
 // Another program takes and frees its space, which does not change its size.
 class SharedDisk : public SimEnv {
@@ -140,6 +142,7 @@ class FullDiskHistories : public testing::Test {
     std::vector<std::string> keys(keys_.begin(), keys_.end());
     if (call >= Call::kQueries) {
       prefix_bytes_ = one_of<std::size_t>({2, 3});  // all keys, or a tenth
+      if (call != Call::kJobs && keys.size() > kKeysOfOneCommit) prefix_bytes_ = 3;
       const auto repeated =
           std::ranges::unique(keys, {}, [this](const auto& key) { return key[prefix_bytes_ - 1]; });
       keys.erase(repeated.begin(), repeated.end());
