@@ -25,9 +25,7 @@ OpenQuery::OpenQuery(std::unique_ptr<Cursor> rows, const QueryCall& call, Fetch 
 
 void OpenQuery::learn_order() {
   if (order_ != Order::kUnknown) return;
-  const auto* const pages = dynamic_cast<PagedCursor*>(rows_.get());
-  const Result<ResumePoint> point =
-      ResumePoint::parse(pages != nullptr ? pages->any_token() : rows_->resume_token());
+  const Result<ResumePoint> point = ResumePoint::parse(rows_->resume_token());
   if (!point.ok() || point->follows_sort()) {
     order_ = Order::kFixed;
   } else {
@@ -71,7 +69,7 @@ Status OpenQuery::pass_row() {
 }
 
 // Unknown writes may have made other documents match. In the order of an index, so may any write
-// ahead. A server has no token for the current row, and shows such documents only on later pages.
+// ahead. A server shows such documents only on later pages, which saves a request for each write.
 Status OpenQuery::reopen_after_writes() {
   const bool is_outdated = order_ == Order::kByKey
                                ? has_unknown_writes_

@@ -10,11 +10,7 @@
 
 namespace ashlar::remote {
 
-struct FetchedPage {
-  std::string start_token{};  // with which it was fetched
-  std::string end_token{};    // may be empty in the last page
-  std::vector<std::string> elements{};
-};
+using FetchedPage = std::vector<std::string>;
 
 // The newest page is in memory, and the others are spooled.
 //

@@ -26,19 +26,19 @@ PagedCursor::PagedCursor(PageFetcher fetcher, PagedQuery query)
       query_(std::move(query)),
       rows_to_drop_(query_.after.empty() ? 0 : std::min(query_.skip, kLargestCount)),
       rows_left_(std::min(query_.limit, kLargestCount) + rows_to_drop_),
-      next_token_(query_.after),
-      page_{.end_token = query_.after} {
+      next_token_(query_.after) {
   if (query_.paging.is_cautious && query_.limit > 1) scan_ = ++query_.paging.used->last_scan;
   next();
 }
 
 void PagedCursor::next() {
   for (;; --rows_to_drop_) {
-    valid_ = at_ < page_.elements.size() || turn_page();
+    valid_ = at_ < page_.size() || turn_page();
     if (!valid_) return;
     entry_ = {};
-    if (query_.rows != PagedQuery::Rows::kValues) entry_.key = page_.elements[at_++];
-    if (query_.rows != PagedQuery::Rows::kKeys) entry_.value = page_.elements[at_++];
+    if (query_.rows != PagedQuery::Rows::kValues) entry_.key = page_[at_++];
+    if (query_.rows != PagedQuery::Rows::kKeys) entry_.value = page_[at_++];
+    if (query_.has_tokens) ++at_;
     if (scan_ != 0) query_.paging.used->stops[scan_] = {std::string(entry_.key), query_.is_reverse};
     has_shown_row_ = rows_to_drop_ == 0;
     if (has_shown_row_) return;
@@ -58,13 +58,13 @@ bool PagedCursor::turn_page() {
     return false;
   }
   status_ = fetched_.pop(&page_);
-  at_ = status_.ok() ? 0 : page_.elements.size();
+  at_ = status_.ok() ? 0 : page_.size();
   return status_.ok();
 }
 
 bool PagedCursor::secure_rest() {
-  if (query_.rows != PagedQuery::Rows::kValues) {
-    const Result<ResumePoint> point = ResumePoint::parse(any_token());
+  if (query_.has_tokens) {
+    const Result<ResumePoint> point = ResumePoint::parse(resume_token());
     if (!point.ok()) return false;
     if (!(point->plan.empty() ? point->follows_sort() : query_.paging.loses_indexes)) return false;
   }
@@ -75,16 +75,16 @@ bool PagedCursor::secure_rest() {
 
 Words PagedCursor::command() const {
   Words words = query_.words;
-  if (query_.paging.asks_last_token) words.emplace_back("LASTTOKEN");
+  if (query_.has_tokens) words.emplace_back("TOKENS");
   if (scan_ != 0) words.insert(words.end(), {"SCAN", std::to_string(scan_)});
   return words;
 }
 
-Result<Reply> PagedCursor::request_page(const std::string& after, uint64_t rows) const {
+Result<Reply> PagedCursor::request_page(uint64_t rows) const {
   Words words = command();
   if (rows != 0) words.insert(words.end(), {"LIMIT", std::to_string(rows)});
-  if (!after.empty()) {
-    words.insert(words.end(), {"AFTER", after});
+  if (!next_token_.empty()) {
+    words.insert(words.end(), {"AFTER", next_token_});
   } else if (query_.skip != 0) {
     words.insert(words.end(), {"SKIP", std::to_string(std::min(query_.skip, kLargestCount))});
   }
@@ -128,13 +128,13 @@ Status PagedCursor::fetch() {
   if (rows_fetched_ > 0 && query_.progress && !query_.progress(rows_fetched_))
     return Status::aborted("the query was ended by its caller");
   uint64_t rows = rows_to_request();
-  Result<Reply> reply = request_page(next_token_, rows);
+  Result<Reply> reply = request_page(rows);
   // The rows may be much larger than those before them.
   while (reply.status().is(StatusCode::kTooLarge) && rows != 1) {
     rows = std::max<uint64_t>(1, rows / 8);
-    reply = request_page(next_token_, rows);
+    reply = request_page(rows);
   }
-  if (reply.status().is(StatusCode::kTooLarge) && width() == 2 && query_.words[0] != "ASH.FIND") {
+  if (reply.status().is(StatusCode::kTooLarge) && width() == 2 && !query_.has_tokens) {
     reply = request_huge_entry();
   }
   ASHLAR_TRY(reply.status());
@@ -143,41 +143,23 @@ Status PagedCursor::fetch() {
   is_listed_ = query_.paging.used != nullptr && scan_ == 0 && is_last_page_ && has_rows &&
                (rows == 0 || !next_token_.empty());
   if (is_listed_) query_.paging.used->unfinished.insert(command());
-  if (reply->items[1].items.empty()) {
-    if (!is_last_page_) next_token_ = std::move(reply->items[0].text);
-    return {};
-  }
-  FetchedPage page{.start_token = std::exchange(next_token_, std::move(reply->items[0].text))};
-  if (reply->items.size() > 2) next_token_ = std::move(reply->items[2].text);
-  page.end_token = next_token_;
+  next_token_ = std::move(reply->items[0].text);
+  if (reply->items[1].items.empty()) return {};
+  FetchedPage page;
   uint64_t bytes = 0;
   for (Reply& element : reply->items[1].items) {
     bytes += sizeof(Reply) + element.text.size();
-    page.elements.push_back(std::move(element.text));
+    page.push_back(std::move(element.text));
   }
-  const uint64_t fetched = page.elements.size() / width();
+  const uint64_t fetched = page.size() / width();
   page_rows_ = std::max<uint64_t>(1, kPageMemoryBytes * fetched / std::max<uint64_t>(1, bytes));
   rows_fetched_ += fetched;
   rows_left_ -= fetched;
   return fetched_.push(std::move(page));
 }
 
-std::string PagedCursor::any_token() const {
-  if (!page_.end_token.empty()) return page_.end_token;
-  return page_.start_token.empty() ? resume_token() : page_.start_token;
-}
-
 std::string PagedCursor::resume_token() const {
-  if (!has_shown_row_) return {};
-  if (at_ == page_.elements.size() && (at_ == 0 || !page_.end_token.empty()))
-    return page_.end_token;
-  // Only a full page has a token, so the rows up to this one are asked for again.
-  const Result<Reply> again = request_page(page_.start_token, at_ / width());
-  const std::size_t last = at_ - width();
-  const bool is_same = again.ok() && again->items[1].items.size() == at_ &&
-                       again->items[1].items[last].text == page_.elements[last];
-  // Otherwise rows are repeated, rather than missed.
-  return is_same ? again->items[0].text : page_.start_token;
+  return query_.has_tokens && has_shown_row_ && at_ > 0 ? page_[at_ - 1] : std::string();
 }
 
 }  // namespace ashlar::remote

@@ -35,8 +35,6 @@ struct UsedRows {
 };
 
 struct Paging {
-  // For ASH.FIND. It spares resume_token() a second run of the query.
-  bool asks_last_token = false;
   // For ranges: unused rows must not count as read. A query would run again for each small page.
   bool is_cautious = false;
   // On a gateway, a transaction that has written cannot resume in the order of an index.
@@ -56,6 +54,7 @@ struct PagedQuery {
   QueryProgress progress{};
   Paging paging{};
   bool is_sorted = false;
+  bool has_tokens = false;  // for ASH.FIND: each row comes with its resume token
   bool is_reverse = false;
   uint64_t first_rows = 0;  // of a cautious range's first page; 0: as usual
 };
@@ -72,17 +71,17 @@ class PagedCursor final : public Cursor {
   const Status& status() const override { return status_; }
   std::string resume_token() const override;
 
-  // The token of some row, which tells the order of all. It rarely needs a request.
-  std::string any_token() const;
   // Fetches all remaining rows if the server could not resume them after a write: it would sort or
   // group again, or lack the index. Returns whether that is so. An error ends the cursor later.
   bool secure_rest();
 
  private:
-  std::size_t width() const { return query_.rows == PagedQuery::Rows::kEntries ? 2 : 1; }
+  std::size_t width() const {
+    return (query_.rows == PagedQuery::Rows::kEntries ? 2U : 1U) + (query_.has_tokens ? 1U : 0U);
+  }
   Words command() const;
   // `rows` is 0 for the server's own limit.
-  Result<Reply> request_page(const std::string& after, uint64_t rows) const;
+  Result<Reply> request_page(uint64_t rows) const;
   Result<Reply> request_huge_entry() const;
   bool can_fetch() const { return !is_last_page_ && rows_left_ > 0 && failure_.ok(); }
   uint64_t rows_to_request() const;

@@ -236,10 +236,10 @@ Scan scan_with(PageFetcher fetcher, const QueryCall& call, Paging paging) {
   paging.is_cautious = false;
   const QueryOptions& options = *call.options;
   ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.FIND", call));
-  return pages_of(
-      std::move(fetcher),
-      {std::move(words), options.keys_only ? Rows::kKeys : Rows::kEntries, options.limit,
-       options.skip, options.after, options.progress, paging, !options.sort.empty()});
+  return pages_of(std::move(fetcher),
+                  {std::move(words), options.keys_only ? Rows::kKeys : Rows::kEntries,
+                   options.limit, options.skip, options.after, options.progress, paging,
+                   !options.sort.empty(), /*has_tokens=*/true});
 }
 
 Result<uint64_t> LinkBackend::count_range(Bytes from, Bytes to) {

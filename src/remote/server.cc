@@ -57,7 +57,7 @@ class ServerTransaction final : public Forwarder<Counterpart, LinkBackend>,
   explicit ServerTransaction(std::shared_ptr<Link> link,
                              const TransactionOptions& options = snapshot_options())
       : durability_(options.durability),
-        paging_{link->takes_snapshots(), validates_reads(options), link->is_gateway(),
+        paging_{validates_reads(options), link->is_gateway(),
                 validates_reads(options) ? std::make_shared<UsedRows>() : nullptr},
         link_(std::move(link)) {}
   ~ServerTransaction() override {

@@ -342,3 +342,22 @@ def test_a_connection_that_is_cut_commits_all_queued_writes_or_none(remote, db, 
             if not proxy.has_struck.is_set():
                 break
     assert after > 100
+
+
+@on("server", "gateway")
+@pytest.mark.parametrize("in_transaction", [False, True])
+def test_the_rows_and_tokens_of_a_query_take_no_trip_each(remote, db, counted, in_transaction):
+    db.update({f"many:{n:04}": {"n": n} for n in range(1500)})
+
+    async def read(store):
+        rows = store.find("many:", "n >= 0")
+        first = await rows.to_list(1200)
+        rest = store.find("many:", "n >= 0", after=await rows.resume_token())
+        return first + await rest.to_list()
+
+    async def run():
+        shared = ashlar.aio.Database(db)
+        return await (shared.transact(read) if in_transaction else read(shared))
+
+    rows, trips = counted(asyncio.run, run())
+    assert [row["n"] for _, row in rows] == list(range(1500)) and trips < 20
