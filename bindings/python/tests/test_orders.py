@@ -250,6 +250,7 @@ def test_the_benchmark_prints_every_part():
                  "--transactions", "100", "--processes", "2")
     trips = dict(re.findall(r"^\| (guest|server) \| ([\d.]+)(?: \| [\d.]+){5} \|$",
                             output.split("**CPU")[0], re.MULTILINE))
-    assert len(trips) == 2 and 0.5 < float(trips["guest"]) <= 1 < float(trips["server"]), output
+    assert len(trips) == 2 and 0.5 < float(trips["guest"]) <= 1, output
+    assert float(trips["server"]) >= 2, output
     for row in "server | 2 | 1", "folder ÷ sqlite | 2", "server, patch in transact":
         assert f"| {row} |" in output

@@ -5,6 +5,7 @@ ASHLAR_SEED is the first seed. For two releases, ASHLAR_SERVER names the other o
 import contextlib
 import functools
 import itertools
+import os
 import random
 
 import pytest
@@ -30,8 +31,6 @@ WORDS = {
     # It has too many entries for an index. Only the other side knows that.
     "excess": ["{'tags': list(range(10_001))}"],
     "limit": ["None", "None", "0", "$n", "$n$n", "140"],
-    # Releases differ on a reverse range from high to low.
-    "range": [programs.WORDS["range"][0], "s.range(*sorted([$key, $key]), reverse=$flag)"],
     "write": programs.WRITES + [
         "s.insert($key, $value, ttl=$ttl)", "s.compare_and_set(k := $key, s.get(k), MISSING)",
         "s.patch($key, $change, upsert=True, ttl=$ttl)", "s.set($key, $value)",
@@ -56,6 +55,8 @@ WORDS = {
         "s.patch('d:$n$n', {'g': $n}, upsert=True)", "s.set('d:$n', $document, ttl=9999)",
         "s.delete('d:$n')", "s.set('d:$n', 'text')", "s.set('d:$n-', $document)"],
 }
+if "ASHLAR_MIXED_RELEASES" in os.environ:  # they differ on a reverse range from high to low
+    WORDS["range"] = [WORDS["range"][0], "s.range(*sorted([$key, $key]), reverse=$flag)"]
 WITHIN_LIMITS = {**WORDS, "excess": ["{'tags': [$n]}"]}
 
 
