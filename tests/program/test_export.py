@@ -4,6 +4,7 @@ import csv
 import gzip
 import io
 import json
+import random
 import subprocess
 
 import pytest
@@ -195,6 +196,44 @@ def test_the_name_of_a_field_survives_a_table(ashlar, name, field):
     ashlar("export", name)
     ashlar.run("copy", "import", name)
     assert stored(ashlar, "copy") == {"a": {"key": "a", field: 1, "n": 2}}
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_types_survive_a_table_whatever_its_names_and_keys(ashlar, seed):
+    rng = random.Random(seed)
+    pieces = ["a", "B", "1", ",", ";", '"', "'", " ", "\t", "\n", "\r", "=", "-", ".", "é"]
+
+    def texts(most):
+        return sorted({"".join(rng.choices(pieces, k=rng.randint(1, 3)))
+                       for _ in range(rng.randint(1, most))})
+
+    fields = texts(2)
+    values = {key: {field: rng.choice(["123", "1.50", "true", "", 7, False]) for field in fields}
+              for key in texts(3)}
+    name = rng.choice(["out.csv", "out.tsv"])
+    fill(ashlar, values)
+    ashlar("export", name)
+    ashlar.run("copy", "import", name)
+    assert stored(ashlar, "copy") == {key: {"key": key, **row} for key, row in values.items()}
+
+
+@pytest.mark.parametrize("document", [{"": "1", "a": 2}, {"value.key": "1"},
+                                      {"value.key": 1, "key": 2, "value.value.key": 3}])
+def test_names_like_the_key_column_and_empty_ones_survive_a_table(ashlar, document):
+    fill(ashlar, {"a": document})
+    ashlar("export", "out.csv")
+    ashlar.run("copy", "import", "out.csv")
+    assert stored(ashlar, "copy") == {"a": {"key": "a", **document}}
+
+
+def test_a_table_of_empty_documents_has_whole_rows(ashlar):
+    fill(ashlar, {"a": {}})
+    assert rows_of(ashlar("export", "--format", "csv").stdout) == [["key", "value"], ["a", ""]]
+
+
+def test_a_table_with_every_cell_in_quotes_is_no_export(ashlar):
+    load(ashlar, '"key","price, net"\r\n"a","1.5"\r\n')
+    assert stored(ashlar) == {"a": {"key": "a", "price, net": 1.5}}
 
 
 def test_a_query_guards_formulas_and_quotes_padded_cells(ashlar):

@@ -20,6 +20,11 @@ bool needs_json_guard(std::string_view text) {
   return (text.starts_with('{') || text.starts_with('[')) && is_json(text);
 }
 
+bool needs_key_guard(std::string_view name) {
+  while (name.starts_with(kKeyGuard)) name.remove_prefix(kKeyGuard.size());
+  return name == "key";
+}
+
 std::string csv_line(const std::vector<std::string>& cells, char delimiter,
                      const std::vector<bool>& is_quoted) {
   std::string special = {delimiter, '"', '\r', '\n'};

@@ -15,6 +15,11 @@ bool needs_formula_guard(std::string_view text);
 // apostrophes are ignored here too.
 bool needs_json_guard(std::string_view text);
 
+// An export has the entry's key in the column "key". A field of that name gets this prefix, and so
+// does one whose name could be taken for the result.
+inline constexpr std::string_view kKeyGuard = "value.";
+bool needs_key_guard(std::string_view name);
+
 // One line, without its end. Cells are quoted if any reader might split or trim them, and so are
 // those that `is_quoted` marks.
 std::string csv_line(const std::vector<std::string>& cells, char delimiter = ',',

@@ -112,9 +112,10 @@ void CsvColumns::choose_names() {
   for (std::size_t at = 0; at < columns_.size(); ++at) {
     const std::string written(text_of(layout_.header[at]));
     Column& column = columns_[at];
-    if (written.empty() && column.survey.is_empty()) continue;
+    const bool lacks_name = written.empty() && !layout_.is_typed;
+    if (lacks_name && column.survey.is_empty()) continue;
     column.name = written;
-    if (written.empty() || ++uses[written] > 1) {
+    if (lacks_name || ++uses[written] > 1) {
       column.name = written.empty() ? fmt::format("column_{}", at + 1)
                                     : fmt::format("{}_{}", written, uses[written]);
       while (!taken.insert(column.name).second) column.name += '_';
@@ -126,12 +127,14 @@ void CsvColumns::choose_names() {
   }
 }
 
-// An export has the entry's key in the column "key", and a field of that name in "value.key".
+// Undoes kKeyGuard. A field named "key" takes the place of the entry's key.
 void CsvColumns::restore_key_field() {
-  const auto field = std::ranges::find(columns_, "value.key", &Column::name);
-  if (field == columns_.end()) return;
-  field->name = std::exchange(columns_[0].name, {});
-  field->member = columns_[0].member;
+  for (Column& column : columns_) {
+    if (!column.name.starts_with(kKeyGuard) || !needs_key_guard(column.name)) continue;
+    column.name.erase(0, kKeyGuard.size());
+    column.member.erase(1, kKeyGuard.size());
+    if (column.name == "key") columns_[0].member.clear();
+  }
 }
 
 Status CsvColumns::choose_types(const TextInput& input,
@@ -154,7 +157,7 @@ Status CsvColumns::choose_types(const TextInput& input,
   for (const Column& column : columns_) column.survey.add_to(&hints);
   for (std::size_t at = 0; at < columns_.size(); ++at) {
     Column& column = columns_[at];
-    if (column.name.empty()) continue;
+    if (column.member.empty()) continue;
     // pandas and R leave the column of their row names unnamed.
     const bool is_key =
         std::ranges::contains(key_columns, at) || (at == 0 && layout_.header[0].empty());
@@ -203,7 +206,7 @@ void CsvColumns::report_types() const {
   std::string list;
   for (std::size_t at = 0; at < std::min(columns_.size(), kMostReportedColumns); ++at) {
     const Column& column = columns_[at];
-    if (column.name.empty()) continue;
+    if (column.member.empty()) continue;
     list += fmt::format("{}{} ({}{})", list.empty() ? "" : ", ", quoted_excerpt(column.name),
                         type_name(column.type.kind), column.type.details);
   }
@@ -224,7 +227,7 @@ bool CsvColumns::append_document(const CsvRow& row, std::string* out) const {
   char separator = '{';
   for (std::size_t at = 0; at < columns_.size(); ++at) {
     const Column& column = columns_[at];
-    if (column.name.empty()) continue;
+    if (column.member.empty()) continue;
     *out += separator;
     *out += column.member;
     separator = ',';

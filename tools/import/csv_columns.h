@@ -54,8 +54,8 @@ class CsvColumns {
 
  private:
   struct Column {
-    std::string name;    // empty if the column is left out
-    std::string member;  // the name as JSON, with its colon
+    std::string name;
+    std::string member;  // the name as JSON, with its colon; empty if the column is left out
     ColumnSurvey survey;
     ColumnType type;
   };

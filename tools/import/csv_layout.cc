@@ -14,6 +14,7 @@
 #include "base/try.h"
 #include "document/json_number.h"
 #include "document/utf8.h"
+#include "tools/format/csv_text.h"
 #include "tools/import/cell_number.h"
 #include "tools/import/cell_shape.h"
 #include "tools/import/cell_text.h"
@@ -436,11 +437,18 @@ CsvLayout find_typed_layout(std::string_view text) {
                       .is_typed = true};
   CsvParser parser(layout.delimiter, /*reads_quotes=*/true, /*keeps_returns=*/true);
   CsvRow row;
-  parser.parse(text, true, &row);
+  const std::string_view rows = text.substr(parser.parse(text, true, &row));
+  if (!is_utf8(row.text)) return {};
+  layout.header.assign(row.cells.begin(), row.cells.end());
   // Other programs quote all names, or only those that need it.
-  if (std::ranges::contains(row.is_quoted, false) && is_utf8(row.text))
-    layout.header.assign(row.cells.begin(), row.cells.end());
-  return layout;
+  if (std::ranges::contains(row.is_quoted, false)) return layout;
+  // An export quotes all names only if they need it, and so it does with its keys.
+  if (rows.empty() || !text.starts_with(csv_line(layout.header, layout.delimiter, {true})))
+    return {};
+  parser.parse(rows, true, &row);
+  if (row.cells.empty()) return {};
+  const std::string key = csv_line({std::string(row.cells.front())}, layout.delimiter);
+  return rows.starts_with(key + layout.delimiter) ? layout : CsvLayout();
 }
 
 }  // namespace

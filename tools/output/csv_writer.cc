@@ -95,13 +95,15 @@ std::vector<std::string> FieldTable::header() const {
   if (columns_.empty()) return {"key", "value"};
   std::vector<std::string> titles(columns_.size() + 1, "key");
   for (const auto& [name, column] : columns_) {
-    titles[column] = writer_.text_cell(name == "key" ? "value.key" : with_escaped_surrogates(name));
+    titles[column] = needs_key_guard(name) ? std::string(kKeyGuard) + name
+                                           : writer_.text_cell(with_escaped_surrogates(name));
   }
   return titles;
 }
 
 Status FieldTable::finish() {
-  writer_.print(writer_.line(header(), {is_typed_}));
+  const std::vector<std::string> titles = header();
+  writer_.print(writer_.line(titles, {is_typed_}));
   for (uint64_t offset = 0; offset < rows_.size();) {
     if (interrupted()) return interrupted_error();
     SpooledRow row;
@@ -109,7 +111,7 @@ Status FieldTable::finish() {
     std::string line(row.bytes, '\0');
     ASHLAR_TRY(rows_.read(offset + sizeof row, line.data(), line.size()));
     offset += sizeof row + row.bytes;
-    writer_.print(std::move(line), columns_.size() + 1 - row.cells);
+    writer_.print(std::move(line), titles.size() - row.cells);
   }
   return {};
 }
