@@ -251,6 +251,15 @@ def test_concurrent_upserts_insert_one_document(twins):
     assert twins.wide("ASH.DELETE", "hits:", "{}") == 8
 
 
+def test_upserts_with_one_filter_share_a_slot_so_that_no_split_parts_them(twins):
+    slots = set()
+    for _ in range(5):
+        _, key = twins.wide("ASH.UPDATE", "hits:", "page = 1", '{"$inc": {"n": 1}}', "UPSERT")
+        slots.add(twins.wide("CLUSTER", "KEYSLOT", key))
+        assert twins.wide("ASH.DELETE", "hits:", "{}") == 1
+    assert len(slots) == 1
+
+
 def scan_all(client, *options):
     cursor, keys = client("SCAN", 0, *options)
     while cursor != b"0":

@@ -88,7 +88,7 @@ Result<int64_t> change_matches(const ClusterView& view, const Call& call, const 
 }
 
 // A generated key gets a slot that depends only on the prefix and the filter. Concurrent upserts
-// with the same filter then meet on one shard, where only the first inserts.
+// with the same filter then meet on one shard, even across a split, and only the first inserts.
 Result<std::string> choose_upsert_key(const ClusterView& view, const steps::Query& query,
                                       const JsonUpdate& update) {
   constexpr std::size_t kRandomDigits = 8;  // at the end of a generated key
@@ -102,14 +102,11 @@ Result<std::string> choose_upsert_key(const ClusterView& view, const steps::Quer
   const bool is_generated = key != second.key;
   if (!is_generated) return std::move(key);
   ASHLAR_TRY_ASSIGN(const QuerySpec spec, QuerySpec::make(query.prefix, query.filter, {}));
-  const auto topology = view.context.directory.topology();
-  const ShardView* const home =
-      topology->of_slot(static_cast<int>(spec.fingerprint() % kSlotCount));
-  if (home == nullptr) return redis::try_again("a shard is being split");
-  for (int tried = 0; tried < kMostKeysTried && !home->shape.slots.contains(slot_of(key));
-       ++tried) {
-    for (std::size_t at = key.size() - kRandomDigits; at < key.size(); ++at) {
-      key[at] = kHexadecimalDigits[redis::random_number() % 16];
+  const int home = static_cast<int>(spec.fingerprint() % kSlotCount);
+  for (int tried = 0; tried < kMostKeysTried && slot_of(key) != home; ++tried) {
+    uint64_t random = redis::random_number();
+    for (std::size_t at = key.size() - kRandomDigits; at < key.size(); ++at, random /= 16) {
+      key[at] = kHexadecimalDigits[random % 16];
     }
   }
   return std::move(key);
