@@ -7,7 +7,7 @@
 namespace ashlar::remote {
 namespace {
 
-// Learning the order can take a request, so a short query that sees no write does without.
+// A short query that sees no write need not learn its order.
 constexpr std::size_t kRowsOfUnknownOrder = 1000;
 
 }  // namespace
