@@ -226,6 +226,11 @@ def test_names_like_the_key_column_and_empty_ones_survive_a_table(ashlar, docume
     assert stored(ashlar, "copy") == {"a": {"key": "a", **document}}
 
 
+def test_a_table_without_types_guards_only_the_name_key(ashlar):
+    load(ashlar, "key,value.key,value.value.key\r\na,1,2\r\n")
+    assert stored(ashlar) == {"a": {"key": 1, "value.value.key": 2}}
+
+
 def test_a_table_of_empty_documents_has_whole_rows(ashlar):
     fill(ashlar, {"a": {}})
     assert rows_of(ashlar("export", "--format", "csv").stdout) == [["key", "value"], ["a", ""]]

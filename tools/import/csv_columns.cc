@@ -127,10 +127,12 @@ void CsvColumns::choose_names() {
   }
 }
 
-// Undoes kKeyGuard. A field named "key" takes the place of the entry's key.
+// Undoes kKeyGuard, which a table without types has only before "key". That field takes the place
+// of the entry's key.
 void CsvColumns::restore_key_field() {
   for (Column& column : columns_) {
     if (!column.name.starts_with(kKeyGuard) || !needs_key_guard(column.name)) continue;
+    if (!layout_.is_typed && column.name != "value.key") continue;
     column.name.erase(0, kKeyGuard.size());
     column.member.erase(1, kKeyGuard.size());
     if (column.name == "key") columns_[0].member.clear();

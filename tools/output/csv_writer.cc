@@ -83,6 +83,7 @@ void FieldTable::set_text(const std::string& name, std::string text) {
 
 void FieldTable::set_cell(const std::string& name, std::string text, bool is_quoted) {
   const std::size_t column = columns_.try_emplace(name, columns_.size() + 1).first->second;
+  is_typed_ = is_typed_ || (name != "key" && needs_key_guard(name));
   if (cells_.size() <= column) {
     cells_.resize(column + 1);
     is_quoted_.resize(column + 1);
